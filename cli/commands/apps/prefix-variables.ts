@@ -5,7 +5,7 @@ import { readKeySnapshot } from '../../../src/client/mvcc/replace-keys.ts';
 import type { CallOptions } from '../../../src/client/options.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, notFound } from '../../output/failure.ts';
-import { isFolderKey } from '../../shared/is-folder-key.ts';
+import { isDirectoryMarker } from '../../shared/is-directory-marker.ts';
 
 /** Variables that choose which code runs, or which cluster it reaches. Windows ignores the case of a name. */
 const RESERVED = /^(?:PATH|NODE_OPTIONS|(?:KVORUM|LD|DYLD)_.*)$/i;
@@ -32,7 +32,7 @@ export async function readPrefixVariables(
     if (entries.size === 0) throw notFound(`there are no keys with the prefix ${JSON.stringify(prefix)}`);
     const inner = prefixes.filter((other) => other !== prefix && other.startsWith(prefix));
     for (const entry of entries.values())
-      if (!isFolderKey(entry) && !inner.some((other) => entry.key.startsWith(other)))
+      if (!isDirectoryMarker(entry) && !inner.some((other) => entry.key.startsWith(other)))
         winners.set(entry.key.slice(prefix.length), entry);
   }
   return Object.fromEntries(Array.from(winners, ([name, entry]) => [name, valueOf(name, entry, ownNames)]));

@@ -1,5 +1,3 @@
-import { errorMessage } from '../base/errors.ts';
-
 /** Whether the name of a file or key says that it holds JSON. */
 export function isJsonName(name: string): boolean {
   return /\.json$/i.test(name);
@@ -11,6 +9,7 @@ export function findJsonError(text: string): string | undefined {
     JSON.parse(text.replace(/^\ufeff/, ''));
     return undefined;
   } catch (error) {
-    return errorMessage(error);
+    // The dashboard's page uses this too, and `errorMessage` would add the table of all errors to it.
+    return (error as SyntaxError).message;
   }
 }

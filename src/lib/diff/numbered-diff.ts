@@ -1,4 +1,3 @@
-import { diffWordsWithSpace } from 'diff';
 import { allLines, shownPositions } from './diff-lines.ts';
 
 /** A line of either text, or of both. */
@@ -25,8 +24,6 @@ export interface NumberedDiff {
 
 /** Maximum number of rows of a diff. */
 export const DIFF_ROWS_MAX = 5_000;
-/** Maximum number of changed words that are marked in a pair of lines, which limits the time. */
-const WORD_EDITS_MAX = 100;
 /** Number of characters that are shown at each end of a long unchanged piece. */
 const CONTEXT_LENGTH = 80;
 
@@ -41,7 +38,7 @@ export function numberedDiff(before: string, after: string): NumberedDiff {
     return { kind: 'same', before: ++numbers.before, after: ++numbers.after, parts: parts.map(elide) };
   });
   const shown = shownPositions(lines).map((position) => all[position ?? -1] ?? 'gap');
-  const rows = withMarks(shown.slice(0, DIFF_ROWS_MAX));
+  const rows = shown.slice(0, DIFF_ROWS_MAX);
   const count = (kind: DiffRow['kind']): number => all.filter((row) => row.kind === kind).length;
   return { rows, omitted: shown.length - rows.length, added: count('added'), removed: count('removed') };
 }
@@ -50,39 +47,8 @@ function splitLines(text: string): readonly string[] {
   return text.match(/[^\n]*\n|[^\n]+/g) ?? [];
 }
 
-/** Pairs each run of removed lines with the added lines that follow it, in order, and marks the words that differ. */
-function withMarks(rows: NumberedDiff['rows']): NumberedDiff['rows'] {
-  const marked = [...rows];
-  let unpaired: (readonly [at: number, row: DiffRow])[] = [];
-  for (const [at, row] of rows.entries()) {
-    if (row === 'gap' || row.kind === 'same') unpaired = [];
-    else if (row.kind === 'removed') unpaired.push([at, row]);
-    else {
-      const pair = unpaired.shift();
-      if (pair !== undefined) [marked[pair[0]], marked[at]] = markWords(pair[1], row);
-    }
-  }
-  return marked;
-}
-
-function markWords(removed: DiffRow, added: DiffRow): readonly [DiffRow, DiffRow] {
-  const changes = diffWordsWithSpace(removed.parts.join(''), added.parts.join(''), {
-    maxEditLength: WORD_EDITS_MAX,
-  });
-  if (changes === undefined) return [removed, added];
-  const partsOf = (side: 'added' | 'removed'): readonly string[] =>
-    changes.flatMap((change) => {
-      if (change[side]) return ['', change.value];
-      return change.added || change.removed ? [] : [elide(change.value), ''];
-    });
-  return [
-    { ...removed, parts: partsOf('removed') },
-    { ...added, parts: partsOf('added') },
-  ];
-}
-
 /** Shortens unchanged text, so that a change within a very long line is in view. */
-function elide(text: string): string {
+export function elide(text: string): string {
   if (text.length <= 4 * CONTEXT_LENGTH) return text;
   const characters = Array.from(text);
   return `${characters.slice(0, CONTEXT_LENGTH).join('')} … ${characters.slice(-CONTEXT_LENGTH).join('')}`;

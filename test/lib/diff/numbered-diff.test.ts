@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
+import { markChangedWords } from '../../../src/lib/diff/mark-changed-words.ts';
 import { DIFF_ROWS_MAX, numberedDiff } from '../../../src/lib/diff/numbered-diff.ts';
 
 /** Writes each row as its numbers and its text, with the marked words in brackets. */
 function rowsOf(before: string, after: string): readonly string[] {
-  return numberedDiff(before, after).rows.map((row) => {
+  return markChangedWords(numberedDiff(before, after)).rows.map((row) => {
     if (row === 'gap') return row;
     const text = row.parts.map((part, at) => (at % 2 === 1 && part !== '' ? `[${part}]` : part)).join('');
     return `${row.before ?? '-'} ${row.after ?? '-'} ${text}`;

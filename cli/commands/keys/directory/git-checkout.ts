@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { REVISION_MESSAGE_LENGTH_MAX } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
@@ -28,7 +29,7 @@ export class GitCheckout {
   static find(path: string): GitCheckout | undefined {
     const directory = realpathSync.native(path);
     for (let top = directory; ; top = dirname(top)) {
-      if (existsSync(join(top, '.git'))) return new GitCheckout(directory, top);
+      if (isRepository(join(top, '.git'))) return new GitCheckout(directory, top);
       if (top === dirname(top)) return undefined;
     }
   }
@@ -123,6 +124,11 @@ export function readIgnored(root: string, entries: readonly DirectoryEntry[]): (
     ),
   );
   return (path) => [path, ...parentsOf(path)].some((each) => ignored.has(each.normalize()));
+}
+
+/** A directory without objects is no repository. A file refers to one, and an unreadable directory may be one. */
+function isRepository(path: string): boolean {
+  return existsSync(path) && tryOr(() => readdirSync(path).includes('objects'), true);
 }
 
 /** Unlike a table's cell, a stored message must not depend on the terminal's character set. */

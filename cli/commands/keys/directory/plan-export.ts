@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { ALLOWS_BACKSLASH_IN_NAMES } from '../../../../src/lib/platform/files.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { isFolderKey } from '../../../shared/is-folder-key.ts';
+import { isDirectoryMarker } from '../../../shared/is-directory-marker.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
 import { FileSelection, parentsOf } from './file-selection.ts';
 import { readIgnored } from './git-checkout.ts';
@@ -94,7 +94,7 @@ function toFiles(
 ): { readonly files: Files; readonly skipped: readonly SkippedPath[] } {
   const files = new Map<string, Uint8Array>();
   const skipped: SkippedPath[] = [];
-  for (const { key, keyBytes, value } of keys.filter((entry) => !isFolderKey(entry))) {
+  for (const { key, keyBytes, value } of keys.filter((entry) => !isDirectoryMarker(entry))) {
     const path = key.slice(prefix.length);
     const isLinked = [path, ...parentsOf(path)].some((each) => existing.get(each)?.kind === 'link');
     const reason = selection.skipReason(path) ?? (isLinked ? 'link' : undefined);

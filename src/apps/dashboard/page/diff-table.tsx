@@ -44,8 +44,8 @@ function Line({
     part
       .replace('\n', '')
       .split(/([\r\ufeff])/)
-      .map((piece, at) =>
-        at % 2 === 0 ? piece : kind !== 'same' && <span class="tag">{LABELS[piece]}</span>,
+      .map((segment, at) =>
+        at % 2 === 0 ? segment : kind !== 'same' && <span class="tag">{LABELS[segment]}</span>,
       );
   return (
     <div class={kind}>

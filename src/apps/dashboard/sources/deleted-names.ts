@@ -38,9 +38,8 @@ export class DeletedNames {
       const prefix = toBinary(kept.prefix);
       if (!prefix.startsWith(this.#level) || kept.revisions === 0) continue;
       // A folder with kept revisions that is not listed has lost all its keys, so those need not be read.
-      const folder = this.#nameOf(prefix);
-      for (const name of folder.endsWith('/') ? [folder] : ((await this.#readKept(prefix)) ?? []))
-        names.add(name);
+      const top = this.#nameOf(prefix);
+      for (const name of top.endsWith('/') ? [top] : ((await this.#readKept(prefix)) ?? [])) names.add(name);
     }
     return [...names].sort();
   }

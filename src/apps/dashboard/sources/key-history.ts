@@ -3,6 +3,7 @@ import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
 import { unlessCode } from '../../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { textOrSize } from '../../../lib/diff/diff-values.ts';
+import { markChangedWords } from '../../../lib/diff/mark-changed-words.ts';
 import { numberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { KeyChange, KeyComparison, KeyHistory, KeyVersion } from './keys-data.ts';
@@ -119,7 +120,7 @@ async function readVersion(
 }
 
 function compare(before: KeyValue | undefined, after: KeyValue | undefined): KeyComparison {
-  const diff = numberedDiff(textOf(before), textOf(after));
+  const diff = markChangedWords(numberedDiff(textOf(before), textOf(after)));
   if (before === undefined) return { effect: after === undefined ? 'none' : 'create', diff };
   if (after === undefined) return { effect: 'delete', diff };
   return { effect: Buffer.compare(before.value, after.value) === 0 ? 'none' : 'change', diff };

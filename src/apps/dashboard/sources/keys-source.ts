@@ -79,8 +79,8 @@ function withDeleted(
   const last = more ? [...rows.keys()].at(-1) : undefined;
   for (const name of deleted) {
     if (rows.has(name) || !name.startsWith(first) || (last !== undefined && name > last)) continue;
-    const isFolder = name.endsWith('/') && name !== first;
-    rows.set(name, { name: nameOfKey(fromBinary(name)), isFolder, isDeleted: true });
+    const isDirectory = name.endsWith('/') && name !== first;
+    rows.set(name, { name: nameOfKey(fromBinary(name)), isFolder: isDirectory, isDeleted: true });
   }
   const sorted = [...rows].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);
   return { keys: sorted.slice(0, KEYS_MAX), more: more || sorted.length > KEYS_MAX };

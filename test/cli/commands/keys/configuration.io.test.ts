@@ -19,7 +19,7 @@ test('a directory is published in one revision, compared, and rolled back after 
   await client.kv.put('config/.own', 'stays');
   const good = (await revision()) + 1;
   const first = { 'env/MODE': 'safe\n', 'old.yaml': 'a: !Ref b\n---\nc: 1\n' };
-  await publish({ ...first, '.hidden/a': '' });
+  await publish({ ...first, '.git/HEAD': '' });
   expect((await publish(first)).stderr).toBe('nothing differs\n');
   const second = { 'env/MODE': 'fast', logo: Uint8Array.of(255) };
   const diff =
@@ -85,7 +85,7 @@ test('an import writes nothing if any file is unfit, or the files exceed a trans
     [{ 'a.yaml': 'a: 1\nb:\n  c: 1\n  "c": 2\n' }, 'must be unique at line 4, column 3'],
     [{ 'd/a.YML': 'a: [1' }, 'd/a.YML'],
     [{ 'a.yaml': 'a: *missing' }, 'a.yaml'],
-    [{ '.env': '' }, 'has no files'],
+    [{ '.git/HEAD': '' }, 'has no files'],
     [{ ok: '', large: new Uint8Array(2_000_000) }, 'config/large'],
     [many(9, new Uint8Array(1_000_000)), 'longer prefixes'],
     [many(REPLACED_KEYS_MAX, ''), `at most ${REPLACED_KEYS_MAX}`],
@@ -126,7 +126,7 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   const { client, kvorum, publish } = await setUp();
   await publish({ 'a.yaml': 'a: 1\rb: 2\r', 'run.sh': 'new', 'was-file/a': '1', 'was-directory': '2' });
   await client.kv.put('config/../outside', '');
-  const directory = directoryOf({ 'run.sh': 'old', 'was-file': '', 'was-directory/a': '', '.keep': '' });
+  const directory = directoryOf({ 'run.sh': 'old', 'was-file': '', 'was-directory/a': '', '.git/HEAD': '' });
   chmodSync(join(directory, 'run.sh'), 0o775);
   const exporting = (...more: string[]) => kvorum('export --prefix config/', directory, ...more);
   expect((await exporting()).stderr).toContain('add --force');
@@ -140,7 +140,7 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   expect(readFileSync(join(directory, 'run.sh'), 'utf8')).toBe('old');
   expect(await exporting('--force', '--prune')).toMatchObject({ status: 0 });
   expect(readdirSync(directory).toSorted()).toEqual([
-    '.keep',
+    '.git',
     'a.yaml',
     'run.sh',
     'was-directory',
@@ -148,7 +148,7 @@ test('export writes a prefix to a directory, keeps modes and hidden files, and c
   ]);
   expect(statSync(join(directory, 'run.sh')).mode & 0o777).toBe(0o775);
   expect((await kvorum('import --prefix config/ --prune', directory)).stderr).toBe(
-    'skipped as dot files, which --include adds: .keep\nnothing differs\n',
+    "skipped as git's own data: .git/\nnothing differs\n",
   );
 });
 
