@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { gzipSync } from 'node:zlib';
+import { constants, gzipSync } from 'node:zlib';
 import { StoreError } from '../../lib/base/errors.ts';
 
 /** A static file of a page, ready to send. */
@@ -34,7 +34,7 @@ export function readPageFiles(page: 'dashboard' | 'play'): ReadonlyMap<string, P
       return new Map(
         Object.entries({ ...TYPES, ...PAGE_SPECIFIC_TYPES[page] }).map(([name, type]) => {
           const plain = readFileSync(new URL(`${directory}${page}/${name}`, import.meta.url));
-          return [name, { type, plain, zipped: gzipSync(plain) }];
+          return [name, { type, plain, zipped: gzipSync(plain, { level: constants.Z_BEST_COMPRESSION }) }];
         }),
       );
     } catch {

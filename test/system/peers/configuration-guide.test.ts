@@ -18,7 +18,7 @@ const PAGE = 'src/docs/guides/configuration.md';
 async function startNginx(directory: string): Promise<string> {
   const [port] = await freePorts(1);
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path temp;`);
-  const server = `server { listen 127.0.0.1:${port}; include conf.d/*.conf; }`;
+  const server = `server { listen 127.0.0.1:${port}; location / { return 404; } include conf.d/*.conf; }`;
   writeFileSync(
     join(directory, 'nginx.conf'),
     `pid nginx.pid; events {} http { access_log off; ${paths.join(' ')} ${server} }`,
