@@ -53,7 +53,14 @@ test.for(['dashboard', 'play'])('the page of %s uses no getOrInsert, which older
 test('the CommonJS files require no package that is only an ES module, which Jest could not load', () => {
   const scripts = readdirSync(PACKAGE).filter((name) => name.endsWith('.cjs'));
   const required = scripts.flatMap((name) => loadedBy(read(name).replaceAll(/import\("[^"]+"\)/g, '')));
-  expect([...new Set(required)].toSorted()).toEqual(['@node-rs/crc32', 'diff', 'level', 'undici', 'yaml']);
+  expect([...new Set(required)].toSorted()).toEqual([
+    '@node-rs/crc32',
+    'diff',
+    'level',
+    'minimatch',
+    'undici',
+    'yaml',
+  ]);
 });
 
 test.for(['quick.cjs', 'quick-node.cjs'])('%s loads no dependency before it is used', (name) => {

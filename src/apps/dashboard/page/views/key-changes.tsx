@@ -53,17 +53,19 @@ function columnsAt(location: PageLocation): readonly Column<KeyChange>[] {
   return [
     {
       title: 'Revision',
-      cellOf: ({ revision }) => (
-        <a
-          href={urlWith(location, { revision: String(revision), against: undefined })}
-          data-stays
-          onClick={() => location.get('revision') === String(revision) && showOpenedVersion()}
-        >
-          {revision}
-        </a>
+      cellOf: ({ revision, kind }) => (
+        <>
+          <a
+            href={urlWith(location, { revision: String(revision), against: undefined })}
+            data-stays
+            onClick={() => location.get('revision') === String(revision) && showOpenedVersion()}
+          >
+            {revision}
+          </a>{' '}
+          <span class={kind === 'put' ? 'dim' : 'removed'}>{kind}</span>
+        </>
       ),
     },
-    { title: 'Change', cellOf: ({ kind }) => <span class={kind === 'put' ? '' : 'removed'}>{kind}</span> },
     { title: 'Time', cellOf: ({ atMs }) => (atMs === undefined ? '–' : timeText(atMs)) },
     { title: 'Author', cellOf: ({ user }) => user || '–' },
     {

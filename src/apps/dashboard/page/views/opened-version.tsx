@@ -79,7 +79,10 @@ function Version(props: VersionProps): JSX.Element {
       {value === false ? (
         <p>The key did not exist.</p>
       ) : (
-        <KeyValue value={value} label="Value at this revision" />
+        <>
+          <p class="dim">Value at this revision:</p>
+          <KeyValue value={value} label="Value at this revision" />
+        </>
       )}
     </>
   );
