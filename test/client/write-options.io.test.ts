@@ -21,6 +21,7 @@ const REFUSED: readonly (readonly [methods: RegExp, options: readonly string[]])
   [/^locks\.(mutex|election|readWrite|semaphore|barrier)\(\)/, ['fence']],
   [/^queue\(\)\.(receive|messages)$/, ['fence', 'timeoutMs']],
   [/\.(timeToLive|keys)$/, ['fence']],
+  [/^locks\.shards\(\)\.run$/, ['fence', 'timeoutMs']],
   [/\.work$/, ['fence', 'timeoutMs', 'signal']],
 ];
 
@@ -144,7 +145,8 @@ async function checkOptions(name: string): Promise<void> {
       const outcome = outcomeOf(unreachable(), name, { signal: stop.signal });
       await setImmediate();
       stop.abort();
-      expect([name, await outcome]).toEqual([name, 'ABORTED']);
+      // The signal is how a member of shards leaves.
+      expect([name, await outcome]).toEqual([name, name === 'locks.shards().run' ? 'ok' : 'ABORTED']);
     },
   };
   const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };

@@ -40,7 +40,7 @@ const KEY_WATCHES = listOf('watch machine().watch');
 
 /** The examples of these end with their options. */
 const WITH_OPTIONS = listOf(
-  `watch kv.touch leases.grant machine().watch queue().configure job().work workflow().work`,
+  `watch kv.touch leases.grant machine().watch queue().configure job().work workflow().work locks.shards().run`,
 );
 
 class Options {

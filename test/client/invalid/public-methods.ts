@@ -53,6 +53,8 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   'locks.readWrite': ['x'],
   'locks.semaphore': ['x', 2],
   'locks.election': ['x'],
+  'locks.shards': ['x', 1],
+  'locks.shards().of': ['x'],
   'locks.barrier': ['x'],
   'locks.counter': ['x'],
   'past.erasures': [],
@@ -118,6 +120,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
     collections.shapeOf collections.shapesOf collections.readSnapshot held.lose lease.renewed lease.end registration.recover
+    registration.sendHeartbeat
     tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
     tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
     tx.collection().normalize

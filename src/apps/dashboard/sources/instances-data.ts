@@ -21,7 +21,18 @@ export interface InstanceRow {
   readonly facts: readonly string[];
 }
 
+/** The shards of one name that one member owns, or that nobody owns. */
+export interface ShardRow {
+  readonly name: string;
+  readonly owner: string;
+  readonly health: Health;
+  /** How many they are, and their numbers. */
+  readonly shards: string;
+}
+
 export interface InstancesData {
+  /** The owners of shards; empty while a service is selected. */
+  readonly shards: readonly ShardRow[];
   /** Service to which the instances belong. */
   readonly service: string;
   /** Instances of the service, unhealthy ones first, truncated to `INSTANCES_MAX`. */

@@ -11,10 +11,12 @@ import type { Health } from '../dashboard-update.ts';
 import { instanceProblem } from '../view/instance-problem.ts';
 import { truncateNote } from '../view/truncate-note.ts';
 import type { InstanceRow, InstancesData } from './instances-data.ts';
+import { readShardRows } from './read-shard-rows.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 500;
 const GATEWAY_POLL_INTERVAL_MS = 2_000;
+const SHARDS_POLL_INTERVAL_MS = 2_000;
 const INSTANCES_MAX = 500;
 /** Maximum number of tags or metadata entries per instance. Some applications register many. */
 const METADATA_MAX = 8;
@@ -24,27 +26,31 @@ const SHOWN_ELSEWHERE: ReadonlySet<string> = new Set(['problem', 'lacks', 'weigh
 
 const RANKS: Readonly<Record<Health, number>> = { sick: 0, warning: 1, fine: 2 };
 
-/** Polls the instances of the service in the `service` parameter, and their state at the gateways. */
+/** Polls the instances of the service in the `service` parameter, and their state at the gateways. Without a service, polls the shards. */
 export const followInstances: ViewSource = (context) => {
   const { client, query, signal } = context;
   const service = query.get('service') ?? '';
   let states: ReadonlyMap<string, GatewayState> = new Map();
   let askAgainMs = 0;
-  return polled(POLL_INTERVAL_MS, async (): Promise<InstancesData> => {
-    if (service === '') return { service, instances: [], total: 0 };
-    if (performance.now() >= askAgainMs) {
-      // Do not await this request, so that a slow gateway cannot delay updates from the registry.
-      askAgainMs = performance.now() + GATEWAY_POLL_INTERVAL_MS;
-      void fetchGatewayStates(client.registry, service, signal)
-        .then((found) => (states = found))
-        .catch(() => undefined);
-    }
-    const instances = await client.registry.lookup(service, { signal, consistency: 'stale' });
-    const rows = instances
-      .map((instance) => rowOf(instance, states.get(instance.id)))
-      .toSorted((one, other) => RANKS[one.health] - RANKS[other.health]);
-    return { service, instances: rows.slice(0, INSTANCES_MAX), total: rows.length };
-  })(context);
+  return polled(
+    service === '' ? SHARDS_POLL_INTERVAL_MS : POLL_INTERVAL_MS,
+    async (): Promise<InstancesData> => {
+      if (service === '')
+        return { service, instances: [], total: 0, shards: await readShardRows(client, signal) };
+      if (performance.now() >= askAgainMs) {
+        // Do not await this request, so that a slow gateway cannot delay updates from the registry.
+        askAgainMs = performance.now() + GATEWAY_POLL_INTERVAL_MS;
+        void fetchGatewayStates(client.registry, service, signal)
+          .then((found) => (states = found))
+          .catch(() => undefined);
+      }
+      const instances = await client.registry.lookup(service, { signal, consistency: 'stale' });
+      const rows = instances
+        .map((instance) => rowOf(instance, states.get(instance.id)))
+        .toSorted((one, other) => RANKS[one.health] - RANKS[other.health]);
+      return { service, instances: rows.slice(0, INSTANCES_MAX), total: rows.length, shards: [] };
+    },
+  )(context);
 };
 
 const RESPONSE_TIMEOUT_MS = 1_500;

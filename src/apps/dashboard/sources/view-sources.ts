@@ -12,7 +12,6 @@ import { followKeys } from './keys-source.ts';
 import { followOverview } from './overview-source.ts';
 import { followRequests } from './requests-source.ts';
 import { followRoutes } from './routes-source.ts';
-import { followShards } from './shards-source.ts';
 import { followShop } from './shop-source.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
@@ -28,7 +27,6 @@ const followTraffic: ViewSource = polled(POLL_INTERVAL_MS, readTraffic);
 export const VIEW_SOURCES: ReadonlyMap<string, ViewSource> = new Map([
   ['', followOverview],
   ['services', followInstances],
-  ['shards', followShards],
   ['routes', followRoutes],
   ['traffic', followTraffic],
   ['clients', followClients],

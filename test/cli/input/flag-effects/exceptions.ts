@@ -104,6 +104,8 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
     'alert dashboard --json',
   ]),
   ...withReason('decides only for an index with an optional later field; see readers.io.test.ts', [
+    'collection query --missing',
+    'collection count --missing',
     'collection update-many --missing',
     'collection delete-many --missing',
   ]),

@@ -129,7 +129,7 @@ test('the dashboard leads with the leader and the problems, and escapes markup i
 const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp])[] = [
   ['?', 'main', /api.*disk-slow.*revision 2/s],
   ['?view=services&service=api', 'tbody', /fails a health check/],
-  ['?view=shards', 'tbody', /<img.*<img.*0-11/s],
+  ['?view=services', 'main', /Owners of shards.*<img.*<img.*12: 0-11/s],
   ['?view=routes&try=GET+/v1/orders/7', '.card', /orders\/\* matches/],
   ['?view=traffic', 'main', /Nodes \(3\)/],
   ['?view=configuration&revision=2', 'pre', /\+.*3s/],

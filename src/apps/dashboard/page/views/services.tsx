@@ -5,6 +5,7 @@ import { type Column, DataTable } from '../data-table.tsx';
 import { GettingStarted } from '../getting-started.tsx';
 import { urlWith } from '../page-location.ts';
 import { ServiceTable } from '../service-table.tsx';
+import { ShardTable } from '../shard-table.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Matches the first 8 hex digits of a random instance id, which are enough to recognize the instance. */
@@ -14,9 +15,19 @@ const RANDOM_START = /^[\da-f]{8}(?=-)/;
 export function Services({ pageState, location, filter }: ViewProps): JSX.Element {
   const service = location.get('service') ?? '';
   if (pageState.summary?.denied?.includes('services') === true) return <></>;
-  if (service === '' && pageState.hasNoServices) return <GettingStarted area="services" />;
-  if (service === '') return <ServiceTable services={pageState.services} filter={filter} />;
   const data = pageState.parts as Partial<InstancesData>;
+  const { shards = [] } = data;
+  if (service === '')
+    return (
+      <>
+        {pageState.hasNoServices ? (
+          <GettingStarted area="services" />
+        ) : (
+          <ServiceTable services={pageState.services} filter={filter} />
+        )}
+        {shards.length > 0 && <ShardTable rows={shards} filter={filter} />}
+      </>
+    );
   const { instances, total = 0 } = data.service === service ? data : {};
   return (
     <>

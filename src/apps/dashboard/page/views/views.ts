@@ -7,7 +7,6 @@ import { Overview } from './overview.tsx';
 import { Requests } from './requests.tsx';
 import { Routes } from './routes.tsx';
 import { Services } from './services.tsx';
-import { Shards } from './shards.tsx';
 import { Shop } from './shop.tsx';
 import { Sql } from './sql.tsx';
 import { Traffic } from './traffic.tsx';
@@ -37,7 +36,6 @@ export const VIEW_GROUPS: Readonly<Record<string, readonly View[]>> = {
   ],
   Services: [
     { name: 'services', title: 'Services', hasHealth: true, Content: Services },
-    { name: 'shards', title: 'Shards', hasHealth: true, Content: Shards },
     { name: 'routes', title: 'Routes', hasHealth: true, Content: Routes },
     { name: 'configuration', title: 'Gateway', hasHealth: false, Content: Configuration },
     { name: 'requests', title: 'Requests', hasHealth: false, Content: Requests },
