@@ -280,7 +280,8 @@ export class Transaction {
   }
 
   /**
-   * Returns whether everything that was read is unchanged.
+   * Returns whether the reads are consistent with each other. A single comparison always is. Several are sent to the
+   * cluster, and must all still hold.
    *
    * @internal
    */
