@@ -4,9 +4,10 @@ import { collections } from '../core/machine/features/collection/collection.ts';
 import { gateway } from '../core/machine/features/gateway/gateway.ts';
 import { leaderPreference } from '../core/machine/features/leader/leader-preference.ts';
 import { maintenanceMode } from '../core/machine/features/maintenance/maintenance-mode.ts';
+import { jobQueues } from '../core/machine/features/queue/job-queues.ts';
 import { queue } from '../core/machine/features/queue/queue.ts';
 import { registry } from '../core/machine/features/registry/registry.ts';
-import { shop } from '../core/machine/features/shop/shop.ts';
+import { createShop } from '../core/machine/features/shop/shop.ts';
 import { spare } from '../core/machine/features/spare/spare.ts';
 import type { AnyMachine } from '../core/machine/framework/machine.ts';
 import { auth } from '../core/machine/store/auth/auth.ts';
@@ -37,7 +38,7 @@ export function builtInMachines(limits?: { readonly valueBytesMax: number }): re
     queue,
     quota,
     registry,
-    shop,
+    createShop(jobQueues),
     spare,
   ];
 }

@@ -116,6 +116,9 @@ const BUDGET_ALARM = 0.8;
 /** Number of refusals of a snapshot that raises an alarm. A single one may be due to a damaged message. */
 const SNAPSHOT_REFUSALS_ALARM = 3;
 
+/** Maximum number of queues that an alarm names. */
+const QUEUES_SHOWN_MAX = 3;
+
 /** Maximum number of characters of a key in an alarm. */
 const KEY_SHOWN_MAX = 200;
 
@@ -171,10 +174,11 @@ function migrationAlarm({ machine, version, key, message, isActive }: FailedMigr
 
 /** Returns the alarms for a store that is full or nearly full; none while it has enough capacity. */
 function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
-  const { stateShare, budgetShares, idempotencyShare, stateLimit } = status;
+  const { stateShare, budgetShares, queuesOverBudget, idempotencyShare, stateLimit } = status;
   const messagesShare = budgetShares.get(QUEUES) ?? 0;
   const { bytes, cause, member } = stateLimit;
   const ofBudgets = [
+    ...(queuesOverBudget.length > 0 ? [subscriptionsAlarm(queuesOverBudget)] : []),
     ...(messagesShare > BUDGET_ALARM ? [messagesAlarm(messagesShare)] : []),
     ...(idempotencyShare > BUDGET_ALARM ? [idempotencyAlarm(idempotencyShare)] : []),
   ];
@@ -215,6 +219,18 @@ function messagesAlarm(messagesShare: number): Alarm {
   const message =
     `messages and job results use ${percent(messagesShare)} % of their budget, which is half of stateBytesMax less a ` +
     'reserve. At 100 %, only small queues accept messages. Let workers process them, or delete some: `npx kvorum queue list` shows where they are';
+  return { code: 'NO_SPACE', kind: 'queues-full', message };
+}
+
+function subscriptionsAlarm(queues: readonly string[]): Alarm {
+  const named = queues
+    .slice(0, QUEUES_SHOWN_MAX)
+    .map((queue) => JSON.stringify(queue.slice(0, KEY_SHOWN_MAX)));
+  const more = queues.length > named.length ? ` and ${queues.length - named.length} more` : '';
+  const subject = queues.length === 1 ? `queue ${named[0]} is` : `queues ${named.join(', ')}${more} are`;
+  const message =
+    `the subscribed ${subject} over budget. The jobs of orders are never refused, so they can fill the store. ` +
+    'Start workers, raise the budget with `npx kvorum queue configure`, or run `npx kvorum shop unsubscribe`';
   return { code: 'NO_SPACE', kind: 'queues-full', message };
 }
 

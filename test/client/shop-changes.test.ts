@@ -1,6 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { EVENTS_RETENTION_MS } from '../../src/core/machine/features/shop/shop-limits.ts';
+import type { Order, Product, User } from '../../src/core/machine/features/shop/shop-types.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
+import { openShop } from './shop-fixture.ts';
 
 const MUG = { name: 'Mug', priceMinor: 100, stock: 1 };
 
@@ -39,4 +41,40 @@ test('a cursor of another cluster or from the future gets a reset, and any other
     expect(await shop.changes(other)).toMatchObject({ reset: true, cursor });
   for (const text of ['', '17', '9999999999999999@a'])
     await expect(shop.changes(text)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+});
+
+test('a follower of orders gets only their events, and no reset when the other events are compacted', async () => {
+  await using store = memoryStore({ time: 'virtual' });
+  const { shop } = store;
+  const options = { only: 'orders', limit: 1 } as const;
+  const start = await shop.changes(undefined, options);
+  const { userId, place } = await openShop(store);
+  const orderId = await place({ reserveMs: 3 * EVENTS_RETENTION_MS, meta: { gift: true } });
+  await shop.orders.cartOf(userId);
+  await shop.products.add(MUG);
+  const first = await shop.changes(start.cursor, options);
+  expect(first).toMatchObject({
+    events: [{ kind: 'order-created', value: { orderId, meta: { gift: true } } }],
+    more: true,
+  });
+  expectTypeOf(first.events[0]?.value).toEqualTypeOf<Order | undefined>();
+  const second = await shop.changes(first.cursor, options);
+  expect(second).toMatchObject({ events: [{ kind: 'cart-opened' }], more: false });
+  const { events, readRevision = 0 } = await shop.events(0, { only: 'orders' });
+  expect(events.map(({ kind }) => kind)).toEqual(['order-created', 'cart-opened']);
+  store.advance(2 * EVENTS_RETENTION_MS);
+  expect(await shop.changes(second.cursor, options)).toMatchObject({ reset: false, events: [] });
+  expect(await shop.changes(first.cursor, options)).toMatchObject({ reset: true });
+  expect(await shop.events(readRevision, options)).toMatchObject({ compactedRevision: readRevision });
+});
+
+test('the kind of an event narrows its value', async () => {
+  await using store = memoryStore();
+  await (await openShop(store)).place();
+  const values = (await store.shop.events(0)).events.map((event) => {
+    if (event.kind === 'user-registered') return (event.value satisfies User | undefined)?.name;
+    if (event.kind === 'stock-changed') return (event.value satisfies Product | undefined)?.reserved;
+    return event.kind === 'order-created' ? event.value?.state : event.kind;
+  });
+  expect(values).toEqual(['ada', 'product-added', 'created', 1]);
 });

@@ -68,6 +68,8 @@ export const DAILY: readonly string[] = [
   'test/client/workflows/programs.io.test.ts',
   'test/client/workflows/scenarios.io.test.ts',
   'test/client/write-options.io.test.ts',
+  'test/system/manual/services-and-orders.io.test.ts',
+  'test/testing/simulation/workloads/order-jobs.io.test.ts',
   'test/core/machine/features/collection/collection-work.io.test.ts',
   'test/core/machine/store/history/epochs.io.test.ts',
   'test/core/machine/store/kv/remove-rows.io.test.ts',

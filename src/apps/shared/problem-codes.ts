@@ -182,6 +182,11 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     advice: 'Only its address can change: send that alone, by PATCH.',
   },
   'not-paid': { status: 409, title: 'The order is not paid', advice: 'Record its payment first.' },
+  'fully-refunded': {
+    status: 409,
+    title: 'The order is fully refunded',
+    advice: 'Cancel it. To ship it anyway, add ?force=true.',
+  },
   'not-confirmed': {
     status: 409,
     title: 'The order is not confirmed',
@@ -220,6 +225,11 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     advice: 'Refund at most what was captured and not yet refunded.',
   },
   'currency-in-use': { status: 409, title: 'The currency is fixed', advice: 'Use the current one.' },
+  'subscription-limit': {
+    status: 409,
+    title: 'The shop has too many subscriptions',
+    advice: 'Unsubscribe one first.',
+  },
   'not-settled': {
     status: 409,
     title: 'The order cannot be archived yet',

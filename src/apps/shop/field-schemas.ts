@@ -10,12 +10,14 @@ import {
   type TString,
   type TUnsafe,
 } from 'typebox';
+import type { ShopMeta } from '../../core/machine/features/shop/meta.ts';
 import type { WantedLine } from '../../core/machine/features/shop/order-types.ts';
 import { RAW_EMAIL_PATTERN } from '../../core/machine/features/shop/shop-fields.ts';
 import {
   DISPLAY_NAME_LENGTH_MAX,
   EMAIL_LENGTH_MAX,
   IDEMPOTENCY_KEY_LENGTH_MAX,
+  META_BYTES_MAX,
   ORDER_LINES_MAX,
   PASSWORD_LENGTH_MAX,
   PRICE_MINOR_MAX,
@@ -86,6 +88,12 @@ export const LINES: TArray<TUnsafe<WantedLine>> = Type.Array(
     ),
   ),
   { maxItems: ORDER_LINES_MAX },
+);
+
+export const META: TUnsafe<ShopMeta> = Type.Unsafe<ShopMeta>(
+  Type.Record(Type.String(), Type.Unknown(), {
+    description: `Your own data, of at most ${META_BYTES_MAX} bytes; only for staff. It is replaced as a whole, and {} removes it`,
+  }),
 );
 
 type MoneySchema = TObject<{ amountMinor: TInteger; currency: TString }>;

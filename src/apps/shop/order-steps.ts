@@ -17,11 +17,11 @@ import { expectAccepted, idempotencyOptions, type ShopDependencies } from './sho
 export async function orderResponse(
   { currency }: ShopDependencies,
   order: Order,
-  call: CallOptions,
+  { caller: { isStaff }, call }: Pick<ChangeRequest, 'caller' | 'call'>,
   status = 200,
 ): Promise<RouteResponse> {
   const created = status === 201 ? { location: `/v1/orders/${order.orderId}` } : {};
-  const body = orderBody(order, await currency.read(call));
+  const body = orderBody(order, { currency: await currency.read(call), isStaff });
   return { status, headers: { ...etagHeader(order), ...created }, body, text: String(order.orderId) };
 }
 
@@ -68,7 +68,7 @@ export async function changeOrder(
 ): Promise<RouteResponse> {
   const condition = await conditionOf(headers, () => findOrder(shop, orderId, caller, call));
   const reply = await change({ ...call, ...idempotencyOptions(headers, caller), ...condition });
-  return orderResponse(shop, expectAccepted(reply).order, call);
+  return orderResponse(shop, expectAccepted(reply).order, { caller, call });
 }
 
 /**

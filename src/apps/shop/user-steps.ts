@@ -14,14 +14,14 @@ import { expectAccepted, type ShopDependencies } from './shop-dependencies.ts';
 
 interface UserRequest {
   readonly headers: MatchHeaders;
-  readonly caller: { readonly user: User };
+  readonly caller: { readonly user: User; readonly isStaff: boolean };
   readonly call: Required<CallOptions>;
 }
 
 /** Builds the response for a user. */
-export function userResponse(user: User, status = 200): RouteResponse {
+export function userResponse(user: User, caller: { readonly isStaff: boolean }, status = 200): RouteResponse {
   const created = status === 201 ? { location: `/v1/users/${user.userId}` } : {};
-  return { status, headers: { ...etagHeader(user), ...created }, body: userBody(user) };
+  return { status, headers: { ...etagHeader(user), ...created }, body: userBody(user, caller) };
 }
 
 /** @throws Problem `unknown-user` */
@@ -55,8 +55,9 @@ export async function changeUser(
   shop: ShopDependencies,
   userId: number,
   { currentPassword, ...change }: UserChange & { readonly currentPassword?: string },
-  { headers, caller: { user }, call }: UserRequest,
+  { headers, caller, call }: UserRequest,
 ): Promise<RouteResponse> {
+  const { user } = caller;
   const { client, passwords, sessions } = shop;
   const changesLogin = change.password !== undefined || (change.email ?? user.email) !== user.email;
   const needsPassword = userId === user.userId && changesLogin;
@@ -68,7 +69,7 @@ export async function changeUser(
   const update = async () => client.shop.users.update(userId, change, { ...call, ...condition });
   const reply = await (change.password === undefined ? update() : passwords.run(call.signal, update));
   sessions.evict(`user/${userId}`);
-  return userResponse(expectAccepted(reply).user);
+  return userResponse(expectAccepted(reply).user, caller);
 }
 
 export async function deleteUser(

@@ -1,6 +1,7 @@
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type { ShopEvent, ShopQuery } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -9,17 +10,19 @@ import { withDerivedFields } from './shop-channel.ts';
 export interface ShopChangesOptions extends CallOptions {
   /** Approximate maximum number of events. A page never splits a revision. */
   readonly limit?: number;
+  /** Selects the events of orders and carts, for which read permission for `shop:orders` suffices. */
+  readonly only?: 'orders';
 }
 
 /** One page of the shop's change feed. */
-export interface ShopChanges {
+export interface ShopChanges<Event extends ShopEvent = ShopEvent> {
   /**
    * Whether there is a gap: the call had no cursor, the events after it have been compacted, or the cluster has been
    * restored or recovered since. The caller must then reload all users, products and orders, and continue at `cursor`.
    */
   readonly reset: boolean;
   /** Events in order, each with the current value of its record. Empty if `reset` is set. */
-  readonly events: readonly ShopEvent[];
+  readonly events: readonly Event[];
   /** Opaque position after this page. Store it atomically with the page's effects, and pass it to the next call. */
   readonly cursor: string;
   /** Whether the next page should be read at once. */
@@ -37,7 +40,7 @@ export async function readShopChanges(
   cursor: string | undefined,
   callerOptions: ShopChangesOptions,
 ): Promise<ShopChanges> {
-  const { limit, ...options } = callerOptions;
+  const { limit, only, ...options } = callerOptions;
   const [, digits, clusterId] = CURSOR.exec(typeof cursor === 'string' ? cursor : '') ?? [];
   const after = Number(digits ?? 0);
   if (cursor !== undefined && (digits === undefined || !Number.isSafeInteger(after))) {
@@ -45,11 +48,17 @@ export async function readShopChanges(
     throw new StoreError('BAD_REQUEST', 'the cursor is not from `shop.changes`', { advice });
   }
   // The cast is safe, since the store fills in the default limit.
-  const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as ShopQuery;
+  const query = { kind: 'list-events', after, ...withoutUndefined({ limit, only }) } as ShopQuery;
   const { result, revision } = await builtInMachineClient(channel, SHOP_REQUESTS).query(query, options);
-  const { events, more, compactedRevision } = expectKind(withDerivedFields(result), 'events');
+  const { events, more, compactedRevision, readRevision } = expectKind(withDerivedFields(result), 'events');
   const current = channel.clusterId ?? '';
   if (clusterId !== current || after < compactedRevision || after > revision)
     return { reset: true, events: [], cursor: `${revision}@${current}`, more: true };
-  return { reset: false, events, cursor: `${events.at(-1)?.revision ?? after}@${current}`, more };
+  // The cursor passes the omitted events too. Otherwise their compaction would look like a gap.
+  return {
+    reset: false,
+    events,
+    cursor: `${readRevision ?? events.at(-1)?.revision ?? after}@${current}`,
+    more,
+  };
 }

@@ -56,16 +56,7 @@ export class ShopChannel {
     command: ShopCommandRequest,
     options: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
-    const { idempotencyKey, caller, ifRevisions, actor } = options;
-    const body = {
-      ...copyRequest(command),
-      ...(idempotencyKey !== undefined && { idempotencyKey }),
-      ...(caller !== undefined && { caller }),
-      ...(actor !== undefined && { actor }),
-      ...(ifRevisions !== undefined && conditionOf(command, ifRevisions)),
-    };
-    // The cast is safe, since the store fills in defaults for the omitted fields.
-    const { result, revision } = await this.#machine.command(body as ShopCommand, options);
+    const { result, revision } = await this.#machine.command(toShopCommand(command, options), options);
     return {
       ...expectKind<ShopResult, Kind | 'refused'>(withDerivedFields(result), kind, 'refused'),
       revision,
@@ -80,6 +71,22 @@ export class ShopChannel {
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(withDerivedFields(result), kind);
   }
+}
+
+/** Returns a copy of a command, with the options that are part of it. */
+export function toShopCommand(
+  command: ShopCommandRequest,
+  options: Repeatable & Conditional & OnBehalf,
+): ShopCommand {
+  const { idempotencyKey, caller, ifRevisions, actor } = options;
+  // The cast is safe, since the store fills in defaults for the omitted fields.
+  return {
+    ...copyRequest(command),
+    ...(idempotencyKey !== undefined && { idempotencyKey }),
+    ...(caller !== undefined && { caller }),
+    ...(actor !== undefined && { actor }),
+    ...(ifRevisions !== undefined && conditionOf(command, ifRevisions)),
+  } as ShopCommand;
 }
 
 /** Adds to each order of a result the fields that the store does not keep. */

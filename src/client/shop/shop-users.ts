@@ -1,9 +1,17 @@
 import { hash, randomBytes } from 'node:crypto';
-import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
+import type { ShopMeta } from '../../core/machine/features/shop/meta.ts';
+import type {
+  Role,
+  ShopCommandRequest,
+  ShopSession,
+  User,
+} from '../../core/machine/features/shop/shop-types.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { PasswordHash } from '../../lib/base/password-hash.ts';
 import { readFields } from '../../lib/base/read-fields.ts';
 import { readOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
-import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
+import { hashPassword, rehashPassword, verifyPassword } from '../../lib/passwords/password.ts';
 import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import { withOwnFields } from '../calls/with-own-fields.ts';
@@ -18,6 +26,8 @@ export interface NewUser {
   readonly password: string;
   /** Display name, in any script. */
   readonly displayName?: string;
+  /** The application's own data: a JSON object of at most 4 KiB. It replaces the earlier one, and `{}` removes it. */
+  readonly meta?: ShopMeta;
 }
 
 export interface UserChange extends Partial<NewUser> {
@@ -50,7 +60,7 @@ export class ShopUsers {
     requireArgument(newUser, 'an object', 'the user', 'users.register({ name, email, password })');
     const { password, ...user } = newUser;
     const command = withOwnFields({ kind: 'register-user' }, user);
-    return this.#shop.command('user', { ...command, passwordHash: await hashPassword(password) }, options);
+    return this.#setPassword(password, (passwordHash) => ({ ...command, passwordHash }), options);
   }
 
   /** Updates a user. A new password ends the user's sessions. */
@@ -64,8 +74,8 @@ export class ShopUsers {
       requireArgument(userChange, 'an object', 'the change', 'users.update(id, { displayName })');
     const { password, ...change } = userChange;
     const command = withOwnFields({ kind: 'update-user', userId }, change);
-    const passwordHash = password === undefined ? {} : { passwordHash: await hashPassword(password) };
-    return this.#shop.command('user', { ...command, ...passwordHash }, options);
+    if (password === undefined) return this.#shop.command('user', command, options);
+    return this.#setPassword(password, (passwordHash) => ({ ...command, passwordHash }), options);
   }
 
   /** Removes the user's personal data and ends the user's sessions. The orders remain, without their addresses. */
@@ -87,7 +97,12 @@ export class ShopUsers {
     return checked === undefined ? undefined : this.get(checked.userId, call());
   }
 
-  /** Logs a user in. The session expires after 30 days without use. Returns undefined if the name or password is wrong. */
+  /**
+   * Logs a user in. The session expires after 30 days without use. Returns undefined if the name or password is wrong.
+   * A repeat with the same idempotency key returns a further token for the same session.
+   *
+   * @throws StoreError BAD_REQUEST, whose `cause` is the refusal `key-reused`, if the key was used for another request
+   */
   async startSession(
     login: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
@@ -102,6 +117,14 @@ export class ShopUsers {
     const token = newToken();
     const body = { ...checked, tokenHash: hashOf(token), ...(label !== undefined && { label }) };
     const reply = await this.#shop.command('session', { kind: 'start-session', ...body }, call());
+    if (reply.kind === 'refused' && reply.reason === 'key-reused') {
+      const advice = 'Use a new idempotency key for each login.';
+      throw new StoreError('BAD_REQUEST', `${reply.message} (key-reused)`, {
+        outcome: 'not-applied',
+        advice,
+        cause: reply,
+      });
+    }
     return reply.kind === 'refused' ? undefined : { token, session: reply.session, user: reply.user };
   }
 
@@ -154,7 +177,7 @@ export class ShopUsers {
 
   /**
    * Issues a single-use password reset token, valid for an hour. The shop sends no email, so staff must give the token
-   * to the user.
+   * to the user. A repeat with the same idempotency key returns a further token, and using one revokes all.
    */
   async issueReset(
     userId: number,
@@ -173,9 +196,8 @@ export class ShopUsers {
     options: ShopCallOptions = {},
   ): Promise<ShopReply<'user'>> {
     options = readOptions(arguments, { call: 'resetPassword()', at: 2, known: SHOP_OPTIONS });
-    const passwordHash = await hashPassword(password);
-    const command = { kind: 'reset-password', tokenHash: hashOf(token), passwordHash } as const;
-    return this.#shop.command('user', command, options);
+    const command = { kind: 'reset-password', tokenHash: hashOf(token) } as const;
+    return this.#setPassword(password, (passwordHash) => ({ ...command, passwordHash }), options);
   }
 
   async get(userId: number, options: ReadOptions = {}): Promise<User | undefined> {
@@ -199,6 +221,25 @@ export class ShopUsers {
       (last?: User) => this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
       options.signal,
     );
+  }
+
+  /**
+   * Sends a command that sets a password. Each hash has a random salt, so the store cannot tell whether a repeat has the
+   * same password. It then asks for a hash with the stored salt, which needs no permission to read the stored hash.
+   */
+  async #setPassword(
+    password: string,
+    commandOf: (passwordHash: PasswordHash) => ShopCommandRequest,
+    options: ShopCallOptions,
+  ): Promise<ShopReply<'user'>> {
+    let passwordHash = await hashPassword(password);
+    const call = timeLeft(options);
+    // A third round is needed only if the password has changed between the first two.
+    while (true) {
+      const reply = await this.#shop.command('user', commandOf(passwordHash), call());
+      if (reply.kind === 'refused' || reply.rehash === undefined) return reply;
+      passwordHash = await rehashPassword(password, reply.rehash);
+    }
   }
 
   async #check(

@@ -37,6 +37,18 @@ export async function hashPassword(password: string): Promise<PasswordHash> {
 }
 
 /**
+ * Hashes a password with the salt and cost of another hash, so that the cluster can compare the two.
+ *
+ * @throws StoreError TOO_BUSY if thousands of passwords are waiting to be hashed
+ */
+export async function rehashPassword(
+  password: string,
+  { bytes, ...parameters }: Omit<PasswordHash, 'hash'> & { readonly bytes: number },
+): Promise<PasswordHash> {
+  return { ...parameters, hash: await derive(password, parameters.salt, bytes, parameters) };
+}
+
+/**
  * Whether the password matches the hash. The check takes equally long without a hash, so that its timing does not
  * reveal whether the user exists.
  *

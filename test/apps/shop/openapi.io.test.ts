@@ -48,6 +48,9 @@ POST /v1/orders/{id}/write-off
 POST /v1/orders/{id}/confirm
 POST /v1/orders/{id}/cancel
 POST /v1/orders/{id}/receipt
+POST /v1/orders/cart
+PUT /v1/orders/{id}/meta
+PUT /v1/users/{id}/meta
 GET /v1/events
 `;
 

@@ -12,6 +12,7 @@ export type Methods = Record<string, (...given: unknown[]) => unknown>;
 
 const JOB = defineJob('x');
 const FLOW = defineWorkflow('x', { signals: { x: true } });
+const LINE = { productId: 1, quantity: 1 };
 const RANGE = { prefix: 'x' };
 
 const transactionOf = (client: Client): Transaction => new Transaction(client.channel, () => ({}));
@@ -27,6 +28,7 @@ const RETURNED: Readonly<Record<string, (client: Client) => object | Promise<obj
   tx: transactionOf,
   'tx.collection()': (client) => transactionOf(client).collection(tickets),
   'queue().op': (client) => client.queue('x').op,
+  'shop.orders.op': ({ shop }) => shop.orders.op,
   'job().op': (client) => client.job(JOB).op,
   'workflow().op': (client) => client.workflow(FLOW).op,
   'collection().op': (client) => client.collection(tickets).op,
@@ -90,6 +92,22 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   'tx.collection().count': [],
   'queue().op.send': ['x'],
   'queue().op.acknowledge': [{ id: 1, receipt: 1 }],
+  'shop.orders.op.create': [{ userId: 1, ...LINE }],
+  'shop.orders.op.place': [{ userId: 1, lines: [LINE] }],
+  'shop.orders.op.openCart': [1, [LINE]],
+  'shop.orders.op.cartOf': [1],
+  'shop.orders.op.setLine': [1, LINE],
+  'shop.orders.op.checkout': [1, {}],
+  'shop.orders.op.changeAddress': [1, { city: 'Bonn' }],
+  'shop.orders.op.setMeta': [1, {}],
+  'shop.orders.op.pay': [1],
+  'shop.orders.op.recordPayment': [1, { provider: 'p', reference: 'r', amountMinor: 1, state: 'captured' }],
+  'shop.orders.op.refund': [1, { amountMinor: 1 }],
+  'shop.orders.op.settleRefund': [1, 1, true],
+  'shop.orders.op.writeOff': [1],
+  'shop.orders.op.confirm': [1],
+  'shop.orders.op.confirmReceipt': [1],
+  'shop.orders.op.cancel': [1],
   'job().op.send': [{}],
   'job().op.cancel': [1],
   'workflow().op.start': [{}],

@@ -10,6 +10,7 @@ const QUIET = {
   stateShare: 0,
   missingMemoryBytes: 0,
   budgetShares: new Map(),
+  queuesOverBudget: [],
   stateLimit: { bytes: 1 },
   divergences: [],
   timerFailures: [],

@@ -27,6 +27,8 @@ const tokenHash = new Uint8Array(32);
 const line = { productId: 1, quantity: 1 };
 const order = { orderId: 1 };
 const user = { userId: 1 };
+const subscription = { event: 'order-paid', queue: 'a' };
+const subscribes = both(needs('read', 'orders'), (may) => may('write', 'kvorum-queue', only('a')));
 const payment = { provider: 'p', reference: 'r', amountMinor: 1, state: 'captured' };
 
 export const SHOP_COMMANDS: RequestGenerators<ShopCommand['kind']> = {
@@ -59,6 +61,10 @@ export const SHOP_COMMANDS: RequestGenerators<ShopCommand['kind']> = {
   'confirm-order': fixedRequest(changes('orders'), order),
   'cancel-order': fixedRequest(changes('orders'), order),
   'open-cart': fixedRequest(needs('write', 'orders'), { ...user, lines: [line] }),
+  'ensure-cart': fixedRequest(changes('orders'), user),
+  'set-order-meta': fixedRequest(changes('orders'), { ...order, meta: { gift: true } }),
+  subscribe: fixedRequest(subscribes, { ...subscription, attempts: 1 }),
+  unsubscribe: fixedRequest(subscribes, subscription),
   'set-line': fixedRequest(changes('orders'), { ...order, line }),
   checkout: fixedRequest(changes('orders'), order),
   'change-address': fixedRequest(changes('orders'), { ...order, address: { city: 'Bonn' } }),
@@ -90,5 +96,9 @@ export const SHOP_QUERIES: RequestGenerators<ShopQuery['kind']> = {
   'list-orders': fixedRequest(needs('read', 'orders'), user),
   'find-orders': fixedRequest(needs('read', 'orders')),
   'list-archives': fixedRequest(needs('read', 'archives')),
-  'list-events': fixedRequest(needs('read', 'users', 'sessions', 'products', 'orders')),
+  'list-subscriptions': fixedRequest(needs('read', 'orders')),
+  'list-events': (draw) =>
+    draw.chance(0.5)
+      ? { body: { only: 'orders' }, need: needs('read', 'orders') }
+      : { body: {}, need: needs('read', 'users', 'sessions', 'products', 'orders') },
 };

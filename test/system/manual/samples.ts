@@ -1,6 +1,14 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CodeBlock, codeBlocks, FRAMEWORKS, INTEGRATIONS, PAGES, TUTORIAL } from './pages.ts';
+import {
+  type CodeBlock,
+  codeBlocks,
+  FRAMEWORKS,
+  INTEGRATIONS,
+  PAGES,
+  SERVICES_AND_ORDERS,
+  TUTORIAL,
+} from './pages.ts';
 import { writeBlock } from './project.ts';
 
 /** A sample program from the manual. */
@@ -15,14 +23,16 @@ export interface Sample extends CodeBlock {
 
 /**
  * All samples in the manual, in page order, except the one that needs PostgreSQL (see test/system/peers/postgres), and the
- * tutorial's application and the integrations, which have their own tests.
+ * tutorial's application, the services that ship orders and the integrations, which have their own tests.
  */
 export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
   .filter(({ language }) => language === 'ts' || language === 'js')
   .filter(
     ({ page, text }) =>
-      ![TUTORIAL, FRAMEWORKS, ...INTEGRATIONS].includes(page) && !text.includes("from 'pg'"),
+      ![TUTORIAL, FRAMEWORKS, SERVICES_AND_ORDERS, ...INTEGRATIONS].includes(page) &&
+      !text.includes("from 'pg'"),
   )
+  .filter(({ file }) => file !== 'shipping.mjs')
   .map((block) => {
     const { page, line, text, file } = block;
     const serves = /createServer\(|: RequestListener/.test(text);

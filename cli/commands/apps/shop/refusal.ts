@@ -12,6 +12,8 @@ const EXIT_STATUS: Readonly<Record<ShopRefusal, ExitStatus>> = {
   'out-of-stock': EXIT.notFoundOrFalse,
   'not-confirmed': EXIT.notFoundOrFalse,
   'already-received': EXIT.conflict,
+  'fully-refunded': EXIT.conflict,
+  'subscription-limit': EXIT.conflict,
   'not-paid': EXIT.notFoundOrFalse,
   'name-taken': EXIT.conflict,
   'email-taken': EXIT.conflict,

@@ -3,6 +3,7 @@ import { addCurrencyCommand } from './currency.ts';
 import { addOrderCommands } from './order-commands.ts';
 import { addProductCommands } from './product-commands.ts';
 import { addServeCommand } from './serve.ts';
+import { addSubscriptionCommands } from './subscriptions.ts';
 import { addShopUserCommands } from './user-commands.ts';
 
 /** Adds `kvorum shop`, the commands for users, products and orders, and their services. */
@@ -11,6 +12,7 @@ export function addShopCommand(program: Command): void {
   addShopUserCommands(shop);
   addProductCommands(shop);
   addOrderCommands(shop);
+  addSubscriptionCommands(shop);
   addCurrencyCommand(shop);
   addServeCommand(shop);
 }

@@ -16,6 +16,7 @@ import {
   ID,
   KEY_HEADER,
   MATCH_HEADERS,
+  META,
   PAGE,
   pageOf,
   pageSize,
@@ -41,6 +42,7 @@ const NEW_PRODUCT = Type.Object(
     price: PRICE,
     stock: Type.Integer({ minimum: 0, maximum: SUPPLIED_MAX }),
     active: Type.Optional(ACTIVE),
+    meta: Type.Optional(META),
   },
   STRICT,
 );
@@ -52,6 +54,7 @@ const CHANGE = Type.Object(
     description: Type.Optional(DESCRIPTION),
     price: Type.Optional(PRICE),
     active: Type.Optional(ACTIVE),
+    meta: Type.Optional(META),
   },
   { ...STRICT, minProperties: 1, examples: [{ active: false }] },
 );

@@ -2,6 +2,8 @@ import { hash } from 'node:crypto';
 import { Type } from 'typebox';
 import type { CallOptions } from '../../../client/options.ts';
 import { SESSION_LABEL_LENGTH_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isRecord } from '../../../lib/base/is-object.ts';
 import { currentContext } from '../../../service/request-context.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
@@ -51,10 +53,12 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
       headers: KEY_HEADER,
       body: LOGIN,
       responses: { 201: STARTED },
-      problems: ['login-failed', 'too-many-logins'],
+      problems: ['login-failed', 'too-many-logins', 'key-reused'],
       handle: async ({ body, headers, call }) => {
         const options = { ...call, ...keyOfLogin(body.name, headers['idempotency-key']) };
-        const started = await passwords.run(call.signal, () => users.startSession(body, options));
+        const started = await passwords
+          .run(call.signal, () => users.startSession(body, options))
+          .catch(rethrowAsProblem);
         if (started === undefined) {
           onLoginFailed(body.name, currentContext().headers['x-request-id']);
           throw new Problem('login-failed', 'the name or the password is wrong');
@@ -63,7 +67,11 @@ export function sessionRoutes(shop: ShopDependencies): readonly Route[] {
         return {
           status: 201,
           headers: { location: `/v1/sessions/${session.sessionId}` },
-          body: { token, session: sessionBody(session, session.sessionId), user: userBody(user) },
+          body: {
+            token,
+            session: sessionBody(session, session.sessionId),
+            user: userBody(user, { isStaff: user.role !== undefined }),
+          },
           text: token,
         };
       },
@@ -144,6 +152,14 @@ export function passwordResetRoutes(shop: ShopDependencies): readonly Route[] {
       },
     }),
   ];
+}
+
+/** `startSession` throws the refusal of a reused idempotency key as the cause of an error. */
+function rethrowAsProblem(error: unknown): never {
+  const refusal = error instanceof StoreError ? error.cause : undefined;
+  if (isRecord(refusal) && refusal['reason'] === 'key-reused')
+    throw new Problem('key-reused', 'the idempotency key was used for another login');
+  throw error;
 }
 
 /** Prevents privilege escalation: a staff member could otherwise reset an admin's password and log in as that admin. */

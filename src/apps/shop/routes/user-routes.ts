@@ -1,7 +1,8 @@
 import { Type } from 'typebox';
+import { currentContext } from '../../../service/request-context.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type Route, route } from '../../shared/route.ts';
-import { conditionalResponse } from '../etags.ts';
+import { conditionalResponse, conditionOf } from '../etags.ts';
 import {
   DISPLAY_NAME,
   EMAIL,
@@ -9,6 +10,7 @@ import {
   KEY_HEADER,
   LOGIN_NAME,
   MATCH_HEADERS,
+  META,
   newPassword,
   pageOf,
   PASSWORD,
@@ -67,15 +69,17 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       problems: ['name-taken', 'email-taken', 'too-many-logins', 'key-reused'],
       handle: async ({ body, headers, caller, call }) => {
         const options = { ...call, ...idempotencyOptions(headers, caller) };
-        const { user } = expectAccepted(
-          await passwords.run(call.signal, () => users.register(body, options)),
-        );
-        // The result may be the replay of another caller's request: anonymous callers share their idempotency keys, and
-        // the state machine cannot compare salted password hashes. So verify the password here.
+        const reply = await passwords.run(call.signal, () => users.register(body, options));
+        // Repeating a sign-up is a way to guess its password.
+        if (reply.kind === 'refused' && reply.reason === 'key-reused')
+          shop.onLoginFailed(body.name, currentContext().headers['x-request-id']);
+        const { user } = expectAccepted(reply);
+        // The result may be the replay of another caller's request: anonymous callers share their idempotency keys.
+        // The client detects another password only from cluster version 23, so verify it here too.
         const key = options.idempotencyKey;
         if (key !== undefined && !(await hasPassword(shop, user, body.password, call)))
           throw new Problem('key-reused', `the idempotency key ${key} was used for another command`);
-        return userResponse(user, 201);
+        return userResponse(user, caller, 201);
       },
     }),
     route({
@@ -88,7 +92,7 @@ export function accountRoutes(shop: ShopDependencies): readonly Route[] {
       problems: ['changed'],
       handle: async ({ caller, headers, call }) => {
         const user = await findUser(shop, caller.user.userId, call);
-        return conditionalResponse(headers, user, () => userResponse(user));
+        return conditionalResponse(headers, user, () => userResponse(user, caller));
       },
     }),
     route({
@@ -132,9 +136,9 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       gate: gates.staff,
       query: { name: LOGIN_NAME },
       responses: { 200: pageOf(USER) },
-      handle: async ({ query, call }) => {
+      handle: async ({ query, caller, call }) => {
         const user = await client.shop.users.find(query.name, readCall(call));
-        return { status: 200, body: { items: user === undefined ? [] : [userBody(user)] } };
+        return { status: 200, body: { items: user === undefined ? [] : [userBody(user, caller)] } };
       },
     }),
     route({
@@ -149,7 +153,7 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       handle: async ({ path, headers, caller, call }) => {
         if (!caller.isStaff && caller.user?.userId !== path.id) throw unknownUser(path.id);
         const user = await findUser(shop, path.id, call);
-        return conditionalResponse(headers, user, () => userResponse(user));
+        return conditionalResponse(headers, user, () => userResponse(user, caller));
       },
     }),
     route({
@@ -175,5 +179,25 @@ export function userAdminRoutes(shop: ShopDependencies): readonly Route[] {
       problems: ['unknown-user', 'changed'],
       handle: ({ path, headers, call }) => deleteUser(shop, path.id, headers, call),
     }),
+    metaRoute(shop),
   ];
+}
+
+function metaRoute(shop: ShopDependencies): Route {
+  return route({
+    method: 'PUT',
+    path: '/v1/users/{id}/meta',
+    summary: 'Replace your own data on a user',
+    gate: shop.gates.staff,
+    parameters: { id: ID },
+    headers: MATCH_HEADERS,
+    body: Type.Object({ meta: META }, STRICT),
+    responses: { 200: USER },
+    problems: ['unknown-user', 'changed'],
+    handle: async ({ path, body, headers, caller, call }) => {
+      const condition = await conditionOf(headers, () => findUser(shop, path.id, call));
+      const reply = await shop.client.shop.users.update(path.id, body, { ...call, ...condition });
+      return userResponse(expectAccepted(reply).user, caller);
+    },
+  });
 }

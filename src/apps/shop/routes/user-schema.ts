@@ -1,6 +1,6 @@
 import { type Static, type TSchema, Type } from 'typebox';
 import type { ShopSession, User } from '../../../core/machine/features/shop/shop-types.ts';
-import { ID, STRICT, TIME } from '../field-schemas.ts';
+import { ID, META, STRICT, TIME } from '../field-schemas.ts';
 
 const user = Type.Object(
   {
@@ -10,6 +10,7 @@ const user = Type.Object(
     displayName: Type.Optional(Type.String()),
     role: Type.Enum(['customer', 'staff', 'admin']),
     registeredAt: TIME,
+    meta: Type.Optional(META),
   },
   { ...STRICT, title: 'User' },
 );
@@ -31,7 +32,11 @@ const session = Type.Object(
 export const USER: TSchema = user;
 export const SESSION: TSchema = session;
 
-export function userBody({ userId, name, email, displayName, role, registeredWallMs }: User): object {
+/** Returns the JSON representation of a user. Only staff see its `meta`. */
+export function userBody(
+  { userId, name, email, displayName, role, registeredWallMs, meta }: User,
+  { isStaff }: { readonly isStaff: boolean },
+): object {
   return {
     id: userId,
     name,
@@ -39,6 +44,7 @@ export function userBody({ userId, name, email, displayName, role, registeredWal
     ...(displayName !== undefined && { displayName }),
     role: role ?? 'customer',
     registeredAt: new Date(registeredWallMs).toISOString(),
+    ...(isStaff && meta !== undefined && { meta }),
   } satisfies Static<typeof user>;
 }
 

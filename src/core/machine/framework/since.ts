@@ -107,8 +107,11 @@ export const SINCE = {
   largerDeletions: 22,
   sameSecondRevocation: 22,
 
+  exactReplays: 23,
   expiryInTombstones: 23,
   idempotencyBudget: 23,
+  orderServices: 23,
+  refundedOrders: 23,
   revisionNotes: 23,
   strictRuns: 23,
 } as const;

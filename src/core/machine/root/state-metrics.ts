@@ -43,3 +43,15 @@ export function budgetShares(
     if (machine.budgetShare) shares.set(name, machine.budgetShare(tree.space(name), stateBytesMax));
   return shares;
 }
+
+/** See `BuiltInMachine.queuesOverBudget`. */
+export function queuesOverBudget(
+  builtIn: BuiltInMachines,
+  tree: RecordTree,
+  stateBytesMax: number,
+): readonly string[] {
+  const queues: string[] = [];
+  for (const machine of builtIn.values())
+    if (machine.queuesOverBudget) queues.push(...machine.queuesOverBudget(tree, stateBytesMax));
+  return queues;
+}

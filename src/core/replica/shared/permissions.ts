@@ -4,6 +4,7 @@ import {
   authMode,
   missingPermission,
   explainDenial,
+  furtherMissingPermissions,
 } from '../../machine/root/auth/authorize.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { Requester } from './input.ts';
@@ -49,9 +50,9 @@ export class Permissions {
       if (by.via === undefined || request.kind !== 'command') return undefined;
       return this.check(tree, { user: by.via, address: by.address }, request);
     }
-    const message = explainDenial(by.user, missing);
-    if (mode === 'on') return message;
-    this.#recordDenial(by, missing, message);
+    const further = furtherMissingPermissions(tree, by.user, request);
+    if (mode === 'on') return explainDenial(by.user, missing, further);
+    for (const each of [missing, ...further]) this.#recordDenial(by, each, explainDenial(by.user, each));
     return undefined;
   }
 

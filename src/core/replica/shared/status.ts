@@ -110,6 +110,8 @@ export interface ReplicaStatus extends RaftStatus {
   readonly idempotencyShare: number;
   /** For each state machine that has a budget of its own, the fraction that is in use. */
   readonly budgetShares: ReadonlyMap<string, number>;
+  /** See `BuiltInMachine.queuesOverBudget`. */
+  readonly queuesOverBudget: readonly string[];
   /** Size limit of the store in bytes. `member` is the node with the least memory, if that is the cause or too little. */
   readonly stateLimit: {
     readonly bytes: number;

@@ -5,6 +5,7 @@ import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { WORKFLOW_QUEUES } from '../workloads/defined-workflow/programs.ts';
+import { ORDER_QUEUES } from '../workloads/shop/subscribing.ts';
 import { claimResult } from './claim-result.ts';
 import { QueueModel } from './queue-model.ts';
 
@@ -40,14 +41,18 @@ export function checkQueueHistory({
       claimResult(NAME, entry, result.kind, queue.apply(command, result, entry.logged));
     }
   }
-  const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].filter(([key]) => !isRun(key)).length;
+  const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].filter(
+    ([key]) => !isOfOtherWorkload(key),
+  ).length;
   const open = [...queues.values()].reduce((sum, { messages }) => sum + messages.size, 0);
   claim(stored === open, NAME, () => `${open} messages are open, but the queues have ${stored}`);
   return queues;
 }
 
-function isRun(bodyKey: string): boolean {
-  return WORKFLOW_QUEUES.some((queue) => bodyKey.startsWith(`b${lengthPrefixed(queue)}`));
+function isOfOtherWorkload(bodyKey: string): boolean {
+  return [...WORKFLOW_QUEUES, ...ORDER_QUEUES].some((queue) =>
+    bodyKey.startsWith(`b${lengthPrefixed(queue)}`),
+  );
 }
 
 interface AppliedCommand {

@@ -5,6 +5,7 @@ import { CompletedQueries } from './completed-queries.ts';
 import { DeletedUsersAreErased } from './shop/deleted-users-are-erased.ts';
 import { EventsAreLogged } from './shop/events-are-logged.ts';
 import { IdempotencyKeysWorkOnce } from './shop/idempotency-keys-work-once.ts';
+import { JobsMatchEvents } from './shop/jobs-match-events.ts';
 import { MoneyIsConserved } from './shop/money-is-conserved.ts';
 import { OrdersAreArchivedOnce } from './shop/orders-are-archived-once.ts';
 import { OrdersMatchRequests } from './shop/orders-match-requests.ts';
@@ -38,6 +39,7 @@ export function checkShopHistory(calls: readonly CallRecord[], reference: Commit
     new IdempotencyKeysWorkOnce(),
     new UsersAreUnique(),
     new EventsAreLogged(),
+    new JobsMatchEvents(reference),
     sessions,
     forgotten,
   ];

@@ -11,6 +11,7 @@ import { refund, repeatReport, reportPayment, settleRefund } from './shop/paying
 import { RegistrationTraffic } from './shop/registration-traffic.ts';
 import { ShopChannel } from './shop/shop-channel.ts';
 import { addProduct, changeProduct } from './shop/stocking.ts';
+import { drawSubscriptionCommand } from './shop/subscribing.ts';
 import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
 const USERS_MIN = 3;
@@ -47,7 +48,7 @@ export class ShopWorkload implements Workload {
 
   #command(random: Random, submit: Submit, order: Order): void {
     const channel = this.#channel;
-    const choice = random.integer(1, 29);
+    const choice = random.integer(1, 32);
     if (choice <= 5) buy(channel, random, submit);
     else if (choice === 6) setLine(channel, random, submit, order);
     else if (choice <= 8) checkOut(channel, random, submit, order);
@@ -63,6 +64,8 @@ export class ShopWorkload implements Workload {
     else if (choice <= 25) this.#loggingIn.next(random, submit);
     else if (choice === 26) archive(channel, random, submit, order);
     else if (choice <= 28) channel.send(random, submit, this.#amend(random, order));
+    else if (choice <= 30) channel.send(random, submit, drawSubscriptionCommand(random));
+    else if (choice === 31) channel.send(random, submit, this.#extend(random, order));
     else channel.repeat(random, submit);
   }
 
@@ -84,6 +87,14 @@ export class ShopWorkload implements Workload {
       { kind: 'change-address', orderId, address: { street: `${this.#channel.fresh()} Side Street` } },
       { kind: 'confirm-receipt', orderId },
       { kind: 'set-currency', currency: random.pick(['EUR', 'USD']) },
+    ]);
+  }
+
+  /** Draws a command of an application that keeps a cart for each user, and its own data on orders. */
+  #extend(random: Random, { orderId, userId }: Order): ShopCommand {
+    return random.pick<ShopCommand>([
+      { kind: 'ensure-cart', userId },
+      { kind: 'set-order-meta', orderId, meta: { note: `gift note ${this.#channel.fresh()}` } },
     ]);
   }
 

@@ -1,12 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { jobQueues } from '../../../../src/core/machine/features/queue/job-queues.ts';
 import { registry } from '../../../../src/core/machine/features/registry/registry.ts';
-import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
+import { createShop } from '../../../../src/core/machine/features/shop/shop.ts';
 import { createKv } from '../../../../src/core/machine/store/kv/kv.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { all, reload, Store } from '../store.ts';
 
-const MACHINES = [createKv(), registry, shop];
+const MACHINES = [createKv(), registry, createShop(jobQueues)];
 
 const keys = fc.constantFrom('a', 'b', 'a/b');
 const ids = fc.integer({ min: 1, max: 12 });

@@ -49,6 +49,8 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   'GET /v1/orders': ['staff'],
   'GET /v1/events?after=0': ['staff'],
   'POST /v1/orders': ['staff', { userId: '{user}' }],
+  'POST /v1/orders/cart': ['staff', { userId: '{user}' }],
+  'PUT /v1/orders/{order}/meta': ['staff', { meta: { gift: true } }],
   'DELETE /v1/orders/{cart}/lines/{sku}': ['staff'],
   'PUT /v1/orders/{cart}/lines/{sku}': ['staff', { quantity: 2 }],
   'POST /v1/orders/{cart}/checkout': ['staff', {}],
@@ -75,6 +77,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   'POST /v1/password-resets': ['everyone', { token: 'unknown', password: PASSWORD }],
   'GET /v1/users?name=private': ['staff'],
   'GET /v1/users/{user}': ['staff'],
+  'PUT /v1/users/{user}/meta': ['staff', { meta: { tier: 1 } }],
   'POST /v1/users/{user}/password-resets': ['nobody'],
   'PATCH /v1/users/{user}': ['nobody', { displayName: 'new' }],
   'DELETE /v1/users/{user}': ['nobody'],
@@ -282,10 +285,10 @@ test('a page of events is filtered by the role that its reader has after the rea
   const { admin, client, open, ada, demote } = await startWithAdmin();
   await addRecords(admin, (await addUser(admin, 'bob', 'customer')).userId);
   const read = client.shop.events.bind(client.shop);
-  client.shop.events = (...given) => {
+  client.shop.events = ((...given: Parameters<typeof read>) => {
     client.shop.events = read;
     return demote().then(() => read(...given));
-  };
+  }) as typeof read;
   const { text } = await open(ada, 'GET /v1/events?after=0').finish(HEARTBEAT);
   expect(text).toContain('Mug');
   expect(text).not.toContain(MARKER);

@@ -1,16 +1,19 @@
 import { expect, test } from 'vitest';
+import { jobQueues } from '../../../../src/core/machine/features/queue/job-queues.ts';
 import type {
   Order,
   ShopCommand,
   ShopResult,
 } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
+import { createShop } from '../../../../src/core/machine/features/shop/shop.ts';
 import type { Applied, At } from '../../../../src/core/machine/framework/machine.ts';
 import type { Records } from '../../../../src/core/records/records.ts';
 import { checkShopHistory } from '../../../../src/testing/simulation/checkers/shop-history.ts';
 import { checkShopRecords } from '../../../../src/testing/simulation/checkers/shop-records.ts';
 import { PASSWORD_HASH } from '../../../../src/testing/simulation/workloads/shop/login-traffic.ts';
 import { PlainLog } from './plain-log.ts';
+
+const shop = createShop(jobQueues);
 
 type Shop = typeof shop;
 type Apply = (records: Records, command: ShopCommand, at: At) => Applied<ShopResult>;

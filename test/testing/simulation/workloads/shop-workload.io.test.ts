@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { jobQueues } from '../../../../src/core/machine/features/queue/job-queues.ts';
 import type { ShopCommand, ShopResult } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
+import { createShop } from '../../../../src/core/machine/features/shop/shop.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { ShopWorkload } from '../../../../src/testing/simulation/workloads/shop-workload.ts';
 import { cases } from '../../../support/cases.ts';
@@ -21,7 +22,7 @@ interface Played {
 function play(seed: number): Played {
   const random = new SeededRandom(seed);
   const workload = new ShopWorkload();
-  const log = new PlainLog([shop]);
+  const log = new PlainLog([createShop(jobQueues)]);
   for (let call = 0; call < CALLS; call++) {
     if (random.chance(0.3)) log.timeMs += random.pick([10, 500, 3000]);
     workload.next(random, (each, done) => {
@@ -73,6 +74,7 @@ test('the workload uses every command, and causes every possible rejection', () 
       "empty-order",
       "end-session",
       "end-sessions",
+      "ensure-cart",
       "is-a-cart",
       "issue-reset",
       "key-reused",
@@ -99,15 +101,18 @@ test('the workload uses every command, and causes every possible rejection', () 
       "reset-password",
       "set-currency",
       "set-line",
+      "set-order-meta",
       "settle-refund",
       "sku-taken",
       "start-session",
+      "subscribe",
       "unknown-order",
       "unknown-product",
       "unknown-refund",
       "unknown-session",
       "unknown-token",
       "unknown-user",
+      "unsubscribe",
       "update-product",
       "update-user",
       "write-off",

@@ -11,7 +11,7 @@ import { ExpiringList } from './expiring-list.ts';
 import { readLiveOrder } from './order-lines.ts';
 import { readProduct } from './products.ts';
 import { EVENTS_BYTES_MAX, EVENTS_RETENTION_MS } from './shop-limits.ts';
-import type { ShopQueryResult, ShopEvent, ShopEventKind } from './shop-types.ts';
+import type { ShopQuery, ShopQueryResult, ShopEvent, ShopEventKind } from './shop-types.ts';
 import { readUser } from './users.ts';
 
 type ChangeLogEntry = readonly [kind: ShopEventKind, key: string, reason?: string];
@@ -37,19 +37,28 @@ export function appendToChangeLog(
 }
 
 /** Lists about `limit` events after a revision, without splitting a revision. */
-export function* listEvents(records: ReadRecords, after: number, limit: number): Steps<ShopQueryResult> {
+export function* listEvents(
+  records: ReadRecords,
+  { after, limit, only }: Extract<ShopQuery, { readonly kind: 'list-events' }>,
+): Steps<ShopQueryResult> {
   const compactedRevision = changeLog.removed(records);
   const events: ShopEvent[] = [];
+  let readRevision = Math.max(after, compactedRevision);
+  let more = false;
   for (const [revision, noted] of changeLog.after(records, after)) {
-    if (events.length >= limit) return { kind: 'events', events, more: true, compactedRevision };
-    for (const each of noted) events.push(toShopEvent(records, revision, each));
+    const selected = only === undefined ? noted : noted.filter(([, key]) => /^(?:order|cart)\//.test(key));
+    more = events.length >= limit && selected.length > 0;
+    if (more) break;
+    for (const each of selected) events.push(toShopEvent(records, revision, each));
+    readRevision = revision;
     yield;
   }
-  return { kind: 'events', events, more: false, compactedRevision };
+  return { kind: 'events', events, more, compactedRevision, ...(only !== undefined && { readRevision }) };
 }
 
 function toShopEvent(records: ReadRecords, revision: number, [kind, key, reason]: ChangeLogEntry): ShopEvent {
-  return { revision, kind, key, ...withoutUndefined({ reason, value: valueOf(records, key) }) };
+  // The cast is safe, since the kind and the key of an event name the same type of record.
+  return { revision, kind, key, ...withoutUndefined({ reason, value: valueOf(records, key) }) } as ShopEvent;
 }
 
 function valueOf(records: ReadRecords, key: string): ShopEvent['value'] {

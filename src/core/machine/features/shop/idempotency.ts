@@ -4,22 +4,35 @@
  * - `kq/<index>` stores the command's result. These records expire by age.
  */
 
-import { byteOrder, orderedKey } from '../../../../lib/base/binary-string.ts';
+import { binaryText, byteOrder, orderedKey } from '../../../../lib/base/binary-string.ts';
+import { equalBytes } from '../../../../lib/base/equal-bytes.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
+import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import type { Records } from '../../../records/records.ts';
 import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import type { WithKind } from '../../framework/requests.ts';
 import { SINCE } from '../../framework/since.ts';
 import { ExpiringList } from './expiring-list.ts';
+import { withMeta, withoutMeta } from './meta.ts';
 import { readOrder } from './order-records.ts';
-import { withoutAddress } from './orders.ts';
+import { withoutPersonalData } from './orders.ts';
+import { readProduct } from './products.ts';
 import { createRefusal, type Refused } from './refusal.ts';
 import { IDEMPOTENCY_BYTES_MAX, IDEMPOTENCY_TTL_MS } from './shop-limits.ts';
-import type { Repeatable, SessionCommand, ShopCommand, ShopResult, UserCommand } from './shop-types.ts';
-import { findSession, replaceResetToken, replaceToken } from './user-sessions.ts';
-import { readUser } from './users.ts';
+import type {
+  OnBehalf,
+  Repeatable,
+  SessionCommand,
+  ShopCommand,
+  ShopResult,
+  User,
+  UserCommand,
+} from './shop-types.ts';
+import { getUser, type UserRecord, withoutHash } from './user-records.ts';
+import { addResetToken, addSessionToken, findSession } from './user-sessions.ts';
 
-/** Commands for users and sessions. They contain secrets, so neither their result nor their fingerprint is cached. */
+/** Commands for users and sessions. They contain secrets and personal data, so the cache holds only IDs and a fingerprint. */
 type SecretCommand = UserCommand | SessionCommand;
 
 interface CachedSecretResult {
@@ -29,6 +42,8 @@ interface CachedSecretResult {
   readonly sessionId: number;
   /** The result, cached only if it contains nothing but ids, numbers and times. */
   readonly plain?: ShopResult;
+  /** See `secretFingerprintOf`. Absent before cluster version 23. */
+  readonly fingerprint?: number;
 }
 
 interface CachedResult {
@@ -60,7 +75,7 @@ export function replayResult(
   if ('result' in cached) {
     if (isSecret(command) || !fingerprintsOf(command, at).includes(cached.fingerprint))
       return keyReused(command);
-    return { result: withAddress(records, cached.result), events: [] };
+    return { result: fromCachedResult(records, cached.result), events: [] };
   }
   if (!isSecret(command) || cached.kind !== command.kind) return keyReused(command);
   if ('userId' in command && command.userId !== cached.userId) return keyReused(command);
@@ -72,8 +87,13 @@ export function cacheResult(records: Records, command: ShopCommand, result: Shop
   const name = nameOf(command);
   if (name === undefined || result.kind === 'refused') return;
   const cached = isSecret(command)
-    ? { name, kind: command.kind, ...subjectOf(command, result) }
-    : { name, fingerprint: fingerprintsOf(command, at)[0], result: withoutAddressOf(result) };
+    ? {
+        name,
+        kind: command.kind,
+        ...subjectOf(command, result),
+        ...(at.clusterVersion >= SINCE.exactReplays && { fingerprint: secretFingerprintOf(command, at) }),
+      }
+    : { name, fingerprint: fingerprintsOf(command, at)[0], result: toCachedResult(result) };
   records.put(name, at.index);
   for (const old of cachedResults.add(records, at.index, cached, at.timeMs)) records.delete(old.name);
 }
@@ -89,31 +109,68 @@ export function removeExpiredResult(records: Records, timeMs: number): boolean {
 function replaySecretResult(
   records: Records,
   command: SecretCommand & Repeatable,
-  { userId, sessionId, plain }: CachedSecretResult,
+  { userId, sessionId, plain, fingerprint: known }: CachedSecretResult,
   index: number,
   at: At,
 ): Applied<ShopResult> {
+  const isExact = at.clusterVersion >= SINCE.exactReplays;
+  if (known !== undefined && known !== secretFingerprintOf(command, at)) return keyReused(command);
   if (plain !== undefined) {
-    if (command.kind === 'issue-reset')
-      replaceResetToken(records, { userId, issuedIndex: index }, command.tokenHash);
+    const isValid =
+      command.kind !== 'issue-reset' ||
+      addResetToken(records, { userId, issuedIndex: index }, command.tokenHash, at);
+    if (!isValid && isExact) return createRefusal('unknown-token', 'the token was used, or is too old');
     return { result: plain, events: [] };
   }
-  const user = readUser(records, userId);
+  const record = getUser(records, userId);
   if (command.kind === 'start-session' || command.kind === 'renew-session') {
-    const known = findSession(records, command.tokenHash)?.session;
-    if (known !== undefined && known.sessionId !== sessionId) return keyReused(command);
-    const isStarted = command.kind === 'start-session' && known === undefined;
-    const session = isStarted ? replaceToken(records, { userId, sessionId }, command.tokenHash) : known;
-    if (user === undefined || session === undefined)
+    const found = findSession(records, command.tokenHash)?.session;
+    if (found !== undefined && found.sessionId !== sessionId) return keyReused(command);
+    const isStarted = command.kind === 'start-session' && found === undefined;
+    const session = isStarted
+      ? addSessionToken(records, { userId, sessionId }, command.tokenHash, at)
+      : found;
+    if (record === undefined || session === undefined)
       return createRefusal('unknown-session', 'the session has ended');
     const expiry = describeExpiryAt('session', session.expiresWallMs, at);
     if (expiry !== undefined) return createRefusal('unknown-session', expiry);
-    return { result: { kind: 'session', session, user }, events: [] };
+    return { result: { kind: 'session', session, user: withoutHash(record) }, events: [] };
   }
-  if (user === undefined) return keyReused(command);
-  const isOther =
-    command.kind === 'register-user' && (user.name !== command.name || user.email !== command.email);
-  return isOther ? keyReused(command) : { result: { kind: 'user', user }, events: [] };
+  if (record === undefined) return keyReused(command);
+  if (command.kind === 'register-user' && (record.name !== command.name || record.email !== command.email))
+    return keyReused(command);
+  // A result from before cluster version 23 has no fingerprint, so only the user's record shows what was done.
+  if (isExact && known === undefined && !hasTakenEffect(command, record)) return keyReused(command);
+  const password = isExact && 'passwordHash' in command ? command.passwordHash : undefined;
+  return replayUser(command, record, password);
+}
+
+/** Returns the user, unless the repeated password is known to differ. Only hashes with the same salt can be compared. */
+function replayUser(
+  command: Repeatable,
+  record: UserRecord,
+  password: PasswordHash | undefined,
+): Applied<ShopResult> {
+  const user = withoutHash(record);
+  const { hash, ...parameters } = record.passwordHash;
+  if (password === undefined || equalBytes(password.hash, hash))
+    return { result: { kind: 'user', user }, events: [] };
+  if (equalBytes(password.salt, parameters.salt)) return keyReused(command);
+  return { result: { kind: 'user', user, rehash: { ...parameters, bytes: hash.length } }, events: [] };
+}
+
+/** Whether a user has every value that a command sets, apart from the password. */
+function hasTakenEffect(command: SecretCommand, user: User): boolean {
+  if (command.kind !== 'register-user' && command.kind !== 'update-user') return true;
+  const { name = user.name, email = user.email, displayName, meta } = command;
+  const role = 'role' in command ? command.role : undefined;
+  return (
+    name === user.name &&
+    email === user.email &&
+    (displayName === undefined || displayName === (user.displayName ?? '')) &&
+    (role === undefined || role === (user.role ?? 'customer')) &&
+    meta === undefined
+  );
 }
 
 /** Returns the ids that a result refers to, and the result itself if it is safe to cache. */
@@ -127,17 +184,27 @@ function subjectOf(
 }
 
 /**
- * Strips the delivery address from a result before caching. Only the order record stores the address, so that no
- * copy remains when the user is deleted.
+ * Strips the delivery address and `meta` from a result before caching. Only the record stores them, so that no copy
+ * remains when they are deleted.
  */
-function withoutAddressOf(result: ShopResult): ShopResult {
-  return result.kind === 'order' ? { kind: 'order', order: withoutAddress(result.order) } : result;
+function toCachedResult(result: ShopResult): ShopResult {
+  if (result.kind === 'product') return { kind: 'product', product: withoutMeta(result.product) };
+  return result.kind === 'order' ? { kind: 'order', order: withoutPersonalData(result.order) } : result;
 }
 
-function withAddress(records: Records, result: ShopResult): ShopResult {
+/** Adds the record's current address and `meta` to a cached result. */
+function fromCachedResult(records: Records, result: ShopResult): ShopResult {
+  if (result.kind === 'product')
+    return {
+      kind: 'product',
+      product: withMeta(result.product, readProduct(records, result.product.productId)?.meta),
+    };
   if (result.kind !== 'order') return result;
-  const { address } = readOrder(records, result.order.orderId) ?? {};
-  return address === undefined ? result : { kind: 'order', order: { ...result.order, address } };
+  const { address, meta } = readOrder(records, result.order.orderId) ?? {};
+  return {
+    kind: 'order',
+    order: withMeta(address === undefined ? result.order : { ...result.order, address }, meta),
+  };
 }
 
 function isSecret(command: ShopCommand): command is SecretCommand & Repeatable {
@@ -149,13 +216,27 @@ function isSecret(command: ShopCommand): command is SecretCommand & Repeatable {
  * Only the latter depends on field order, so it differs for equal addresses with reordered fields.
  */
 function fingerprintsOf(
-  { idempotencyKey: _, caller: __, actor: ___, ...command }: ShopCommand,
+  { idempotencyKey: _, caller: __, actor: ___, ...command }: WithKind & Repeatable & OnBehalf,
   { clusterVersion }: At,
 ): readonly [number, ...number[]] {
   const asWritten = fingerprint(JSON.stringify(command));
   return clusterVersion < SINCE.canonicalFingerprints
     ? [asWritten]
     : [fingerprint(JSON.stringify(command, withSortedFields)), asWritten];
+}
+
+/**
+ * Returns the fingerprint of a command without the parts that differ in each repeat: a password's salted hash, and a
+ * token that the command issues. It covers whether a password is set, and a token that the command presents.
+ */
+function secretFingerprintOf(command: SecretCommand, at: At): number {
+  const isIssuing = command.kind === 'start-session' || command.kind === 'issue-reset';
+  const presented = 'tokenHash' in command && !isIssuing ? command.tokenHash : new Uint8Array();
+  const secrets = {
+    passwordHash: 'passwordHash' in command,
+    tokenHash: binaryText(presented, 0, presented.length),
+  };
+  return fingerprintsOf({ ...command, ...secrets }, at)[0];
 }
 
 function withSortedFields(_: string, value: unknown): unknown {

@@ -1,5 +1,7 @@
 /** Products of the shop, and the commands that change them. Money is in minor units (cents). */
 
+import type { ShopMeta } from './meta.ts';
+
 /** A product and its stock counters. Invariant: `supplied = stock + reserved + sold`. */
 export interface Product {
   readonly productId: number;
@@ -19,6 +21,8 @@ export interface Product {
   readonly sold: number;
   /** Units ever added to the stock, minus those written off. */
   readonly supplied: number;
+  /** The application's own data. Absent if there is none. */
+  readonly meta?: ShopMeta;
   /** Revision of the last change. Absent in old records. */
   readonly modRevision?: number;
 }
@@ -33,6 +37,8 @@ export interface NewProduct {
   readonly stock: number;
   /** False if the product is not on sale yet. */
   readonly active?: boolean;
+  /** The application's own data: a JSON object of at most 4 KiB. It replaces the earlier one, and `{}` removes it. */
+  readonly meta?: ShopMeta;
 }
 
 export interface ProductChange extends Partial<Omit<NewProduct, 'stock'>> {

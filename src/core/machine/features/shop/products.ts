@@ -6,6 +6,7 @@ import { AppliedAt } from '../../framework/applied-at.ts';
 import { SUPPLIED_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
+import { withMeta } from './meta.ts';
 import { createRefusal } from './refusal.ts';
 import type { Product, ProductCommand, ProductFilter, ShopEventKind, ShopResult } from './shop-types.ts';
 
@@ -103,7 +104,7 @@ function addProduct(
   };
   if (sku !== undefined) records.put(skuKey(sku), product.productId);
   indexProduct(records, product, at);
-  return changed('product-added', putProduct(records, product, at));
+  return changed('product-added', putProduct(records, withMeta(product, command.meta), at));
 }
 
 function updateProduct(
@@ -139,7 +140,7 @@ function updateProduct(
     records.put(skuKey(sku), before.productId);
   }
   indexProduct(records, after, at);
-  return changed('product-updated', putProduct(records, after, at));
+  return changed('product-updated', putProduct(records, withMeta(after, command.meta), at));
 }
 
 function deleteProduct(records: Records, product: Product): Applied<ShopResult> {

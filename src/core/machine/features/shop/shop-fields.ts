@@ -1,8 +1,10 @@
 /** Fields and permission checks shared by several requests of the shop. */
 
+import { isRecord } from '../../../../lib/base/is-object.ts';
 import { withDefault, type Field, field, pageLimit, readFields } from '../../framework/field.ts';
-import { readText } from '../../framework/parse.ts';
+import { malformed, readText } from '../../framework/parse.ts';
 import type { PermissionCheck, RequestDeclarations } from '../../framework/requests.ts';
+import type { ShopMeta } from './meta.ts';
 import type { WantedLine } from './order-types.ts';
 import * as limits from './shop-limits.ts';
 
@@ -87,6 +89,22 @@ export function line(quantityMin: number): Field<WantedLine> {
   };
 }
 
+const ANY_TEXT = { min: 0, max: Infinity };
+
+/** Reads an optional `meta`. Refuses whatever would not survive a round trip through JSON, as in an archive. */
+export const meta: Field<ShopMeta | undefined> = {
+  isOptional: true,
+  read: (fields, name) => {
+    const given = fields.any(name);
+    if (!isPlain(given)) malformed(`${name} must be a JSON object; an empty one removes it`);
+    const copy = copyJson(given, name, 1) as ShopMeta;
+    const bytes = new TextEncoder().encode(JSON.stringify(copy)).length;
+    if (bytes > limits.META_BYTES_MAX)
+      malformed(`${name} holds ${bytes} bytes of at most ${limits.META_BYTES_MAX}`, 'VALUE_TOO_LARGE');
+    return copy;
+  },
+};
+
 export const SHOP = 'shop';
 
 /** Permissions are granted per part of the shop. A user who may read `passwords` gets the password hashes. */
@@ -128,4 +146,30 @@ function asciiDomain(domain: string): string {
   if (/^[\x00-\x7f]*$/.test(domain) || /[/?#:\\[\]]/.test(domain)) return domain;
   const url = `http://${domain}`;
   return URL.canParse(url) ? new URL(url).hostname : domain;
+}
+
+function copyJson(value: unknown, path: string, depth: number): unknown {
+  if (value === null || typeof value === 'boolean') return value;
+  if (typeof value === 'string') return readText(path, value, ANY_TEXT);
+  // Adding 0 turns -0 into 0, as the codec does.
+  if (typeof value === 'number' && Number.isFinite(value)) return value + 0;
+  if (!Array.isArray(value) && !isPlain(value))
+    malformed(`${path} must be a JSON value: convert dates, bytes and other objects to text`);
+  if (depth > limits.META_DEPTH_MAX)
+    malformed(`${path} is nested deeper than ${limits.META_DEPTH_MAX} levels`);
+  if (Array.isArray(value))
+    return Array.from(value, (item, at) => copyJson(item, `${path}[${at}]`, depth + 1));
+  const copy: Record<string, unknown> = {};
+  for (const [name, inner] of Object.entries(value)) {
+    if (readText(`a name in ${path}`, name, ANY_TEXT) === '__proto__')
+      malformed(`${path} must have no field __proto__`);
+    if (inner !== undefined) copy[name] = copyJson(inner, `${path}.${name.slice(0, 64)}`, depth + 1);
+  }
+  return copy;
+}
+
+function isPlain(value: unknown): value is ShopMeta {
+  if (!isRecord(value)) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }

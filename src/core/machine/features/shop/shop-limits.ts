@@ -24,6 +24,10 @@ export const PRICE_MINOR_MAX = 1_000_000_000_000;
 export const TOTAL_MINOR_MAX = 1_000_000_000_000_000;
 /** Largest quantity of an order line. */
 export const QUANTITY_MAX = 999;
+/** Maximum size of the `meta` of a user, product or order, in bytes of JSON. */
+export const META_BYTES_MAX = 4_096;
+/** Maximum nesting depth of `meta`, including the object itself. */
+export const META_DEPTH_MAX = 16;
 /** Maximum number of items in one query result. */
 export const PAGE_LIMIT_MAX = 1_000;
 
@@ -35,6 +39,8 @@ export const SESSION_LABEL_LENGTH_MAX = 200;
 export const SESSIONS_OF_USER_MAX = 100;
 /** A session expires after this time without a renewal. */
 export const SESSION_MS: number = 30 * DAY_MS;
+/** Maximum number of valid tokens of a login or password reset that is repeated with one idempotency key. A further one revokes the oldest. */
+export const REPEATED_TOKENS_MAX = 5;
 /** Lifetime of a password reset token. */
 export const RESET_MS: number = HOUR_MS;
 
@@ -60,6 +66,13 @@ export const RESERVE_MS_MIN = 1_000;
 export const RESERVE_MS_MAX: number = 30 * DAY_MS;
 /** A cart is deleted after this time without a change. */
 export const CART_MS: number = 30 * DAY_MS;
+
+/** Maximum number of subscriptions to orders. Each pair of an event and a queue is one. */
+export const SUBSCRIPTIONS_MAX = 32;
+/** Maximum size of the name of a subscribed queue, in bytes. */
+export const SUBSCRIBED_QUEUE_BYTES_MAX = 200;
+/** Upper bound on the number of attempts for the jobs of a subscription. */
+export const SUBSCRIBED_ATTEMPTS_MAX = 1_000_000;
 
 /** Maximum number of orders in one archive file. One log entry deletes them all. */
 export const ARCHIVE_ORDERS_MAX = 1_000;

@@ -2,6 +2,7 @@
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { JobQueues } from '../../framework/job-queues.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
@@ -12,8 +13,9 @@ import { startBackfills, continueBackfill } from './index-backfill.ts';
 import { hasMoney } from './money.ts';
 import { orderEvent } from './order-change.ts';
 import { linesOf, ordersById, putOrder, readOrder, removeOrder } from './order-records.ts';
-import { expireOrder, withoutAddress } from './orders.ts';
+import { expireOrder, withoutPersonalData } from './orders.ts';
 import type { Order } from './shop-types.ts';
+import { sendOrderJobs } from './subscriptions.ts';
 import { takeBatch } from './take-batch.ts';
 import { closeSession, removeResetToken } from './user-sessions.ts';
 import { orderCleanupDeadline } from './users.ts';
@@ -25,21 +27,24 @@ interface TaskResult {
 }
 
 /** Runs the tasks that are due, for at most about `expireRecordsMax` records. A later command does the rest. */
-export function expireShop(records: Records, at: At): readonly MachineEvent[] {
+export function expireShop(records: Records, queues: JobQueues, at: At): readonly MachineEvent[] {
   if (at.clusterVersion < SINCE.shopExpiry) return [];
   const events: MachineEvent[] = [];
+  const jobs: MachineEvent[] = [];
   let left = expireRecordsMax(at);
   while (left > 0) {
     const due = takeDue(records, at.timeMs);
     if (due === undefined) break;
     const done = handle(records, due, at);
     events.push(...done.events);
-    left -= done.records;
+    const sent = sendOrderJobs(records, done.events, queues, at);
+    jobs.push(...sent);
+    left -= done.records + sent.length;
   }
   while (left > 0 && removeExpiredResult(records, at.timeMs)) left--;
   while (left > 0 && changeLog.takeExpired(records, at.timeMs) !== undefined) left--;
   appendToChangeLog(records, events, at);
-  return events;
+  return [...events, ...jobs];
 }
 
 /** Returns the log time at which the shop's next task is due. */
@@ -82,7 +87,7 @@ function handle(records: Records, due: string, at: At): TaskResult {
 }
 
 /**
- * Removes a deleted user's carts, and the delivery addresses in that user's orders. An open order keeps its address
+ * Removes a deleted user's carts, and the addresses and `meta` in that user's orders. An open order keeps them
  * until the order is confirmed or cancelled.
  */
 function clearOrders(records: Records, userId: number, after: number, at: At): TaskResult {
@@ -94,13 +99,13 @@ function clearOrders(records: Records, userId: number, after: number, at: At): T
 }
 
 function clear(records: Records, order: Order, at: At): readonly MachineEvent[] {
-  const { state, address } = order;
+  const { state, address, meta } = order;
   if (state === 'cart' && !hasMoney(order, at)) {
     removeOrder(records, order);
-    return [orderEvent('cart-deleted', order)];
+    return [orderEvent('cart-deleted', withoutPersonalData(order))];
   }
-  if (address === undefined || state === 'created' || state === 'paid') return [];
-  return [orderEvent('order-updated', putOrder(records, order, withoutAddress(order), at))];
+  if ((address ?? meta) === undefined || state === 'created' || state === 'paid') return [];
+  return [orderEvent('order-updated', putOrder(records, order, withoutPersonalData(order), at))];
 }
 
 function idsOf(due: string): readonly number[] {

@@ -13,11 +13,13 @@ import type {
 } from './archive/archive-types.ts';
 import type { Order, OrderCommand, OrderFilter, OrderPosition } from './order-types.ts';
 import type { NewProduct, Product, ProductCommand, ProductFilter } from './product-types.ts';
+import type { OrderSubscription, SubscriptionCommand } from './subscription-types.ts';
 import type { SessionCommand, ShopSession, User, UserCommand } from './user-types.ts';
 
 export type * from './archive/archive-types.ts';
 export type * from './order-types.ts';
 export type * from './product-types.ts';
+export type * from './subscription-types.ts';
 export type * from './user-types.ts';
 
 /** Settings of the whole shop. */
@@ -68,6 +70,7 @@ export type ShopCommand = (
   | OrderCommand
   | ArchiveCommand
   | SettingsCommand
+  | SubscriptionCommand
 ) &
   Repeatable &
   Conditional &
@@ -96,6 +99,8 @@ export type ShopRefusal =
   | 'product-in-use'
   | 'already-paid'
   | 'not-paid'
+  /** Refunds have left nothing of the order's payments. */
+  | 'fully-refunded'
   | 'not-confirmed'
   | 'already-received'
   | 'already-confirmed'
@@ -128,7 +133,9 @@ export type ShopRefusal =
   /** The order cannot be archived: it is open, or has an open payment or refund. */
   | 'not-settled'
   /** The currency cannot change, because the shop has orders in the current currency. */
-  | 'currency-in-use';
+  | 'currency-in-use'
+  /** The shop has its maximum number of subscriptions. */
+  | 'subscription-limit';
 
 /** An order line whose product has insufficient stock. */
 export interface ShortLine {
@@ -149,7 +156,15 @@ export interface UnsoldLine {
 }
 
 export type ShopResult =
-  | { readonly kind: 'user'; readonly user: User }
+  | {
+      readonly kind: 'user';
+      readonly user: User;
+      /**
+       * Set if the command repeats an idempotency key, and its password has another salt than the stored one. To learn
+       * whether the password is the same, repeat the command with a hash of these parameters. `client.shop` does that.
+       */
+      readonly rehash?: Omit<PasswordHash, 'hash'> & { readonly bytes: number };
+    }
   | { readonly kind: 'user-deleted'; readonly userId: number }
   | { readonly kind: 'session'; readonly session: ShopSession; readonly user: User }
   | { readonly kind: 'sessions-ended'; readonly count: number }
@@ -159,6 +174,8 @@ export type ShopResult =
   | { readonly kind: 'archived'; readonly file: ArchiveFile }
   | { readonly kind: 'deleted'; readonly productId: number }
   | { readonly kind: 'settings'; readonly settings: ShopSettings }
+  | { readonly kind: 'subscribed'; readonly subscription: OrderSubscription }
+  | { readonly kind: 'unsubscribed'; readonly existed: boolean }
   /** The command was refused and changed nothing. */
   | {
       readonly kind: 'refused';
@@ -182,6 +199,7 @@ interface Page {
 export type ShopQuery =
   | { readonly kind: 'read-settings' }
   | { readonly kind: 'read-restore' }
+  | { readonly kind: 'list-subscriptions' }
   | { readonly kind: 'read-user'; readonly userId: number }
   | { readonly kind: 'find-user'; readonly name: string }
   | ({ readonly kind: 'list-users' } & Page)
@@ -211,9 +229,14 @@ export type ShopQuery =
   | ({ readonly kind: 'list-archives' } & Page & ArchiveFilter)
   /**
    * Lists the events in the shop's change log after the revision `after`. Events are retained for 3 days, or less if
-   * the log reaches its size limit. A revision is never split across two pages.
+   * the log reaches its size limit. A revision is never split across two pages. `only` selects the events of orders and carts.
    */
-  | { readonly kind: 'list-events'; readonly after: number; readonly limit: number };
+  | {
+      readonly kind: 'list-events';
+      readonly after: number;
+      readonly limit: number;
+      readonly only?: 'orders';
+    };
 
 type WithLimit = Extract<ShopQuery, { readonly limit: number }>;
 type Optional<Query, Name> = Query extends unknown
@@ -224,22 +247,33 @@ type Optional<Query, Name> = Query extends unknown
 export type ShopQueryRequest = Exclude<ShopQuery, WithLimit> | Optional<WithLimit, 'after' | 'limit'>;
 
 /** An event in the shop's change log: the key of the changed record, and that record's value at query time. */
-export interface ShopEvent {
+export interface ShopEventOf<Kind extends ShopEventKind, Value> {
   readonly revision: number;
-  readonly kind: ShopEventKind;
+  readonly kind: Kind;
   /** `user/<id>`, `session/<id>`, `product/<id>`, `order/<id>` or `cart/<id>`. */
   readonly key: string;
   /** Reason that was given with the change. */
   readonly reason?: string;
   /** The current value of the user, product or order. Absent if it was deleted, and for sessions. */
-  readonly value?: User | Product | Order;
+  readonly value?: Value;
 }
+
+/** An event of an order or a cart. */
+export type OrderEvent = ShopEventOf<Extract<ShopEventKind, `order-${string}` | `cart-${string}`>, Order>;
+
+/** An event in the shop's change log. Its `kind` narrows the type of its `value`. */
+export type ShopEvent =
+  | ShopEventOf<Extract<ShopEventKind, `user-${string}`>, User>
+  | ShopEventOf<Extract<ShopEventKind, `session-${string}`>, never>
+  | ShopEventOf<Extract<ShopEventKind, `product-${string}` | 'stock-changed'>, Product>
+  | OrderEvent;
 
 /** Result of a query. The user, product or order is absent if it does not exist. */
 export type ShopQueryResult =
   | { readonly kind: 'settings'; readonly settings: ShopSettings }
   /** The revision at which the cluster resumed after its last restore or recovery; 0 if none is recorded. */
   | { readonly kind: 'restore'; readonly resumedRevision: number }
+  | { readonly kind: 'subscriptions'; readonly subscriptions: readonly OrderSubscription[] }
   | { readonly kind: 'user'; readonly user?: User }
   | { readonly kind: 'users'; readonly users: readonly User[]; readonly more: boolean }
   | {
@@ -275,6 +309,8 @@ export type ShopQueryResult =
       readonly more: boolean;
       /** Events up to this revision are no longer retained. */
       readonly compactedRevision: number;
+      /** With `only`: the revision up to which the page covers the log, including the events that it omits. */
+      readonly readRevision?: number;
     };
 
 /**

@@ -1,5 +1,6 @@
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import type { JobQueues } from '../../framework/job-queues.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
 import { BACKUPS } from '../backup/backup-requests.ts';
@@ -16,33 +17,39 @@ import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.
 import { hideExpiredSession, queryShop } from './shop-query.ts';
 import { SHOP_COMMANDS, SHOP_REQUESTS } from './shop-requests.ts';
 import type { ShopCommand, ShopResult } from './shop-types.ts';
+import { applySubscriptionCommand, findQueuesOverBudget, sendOrderJobs } from './subscriptions.ts';
 import { getUser, readLastUserDeletion } from './user-records.ts';
 import { applyUserCommand } from './users.ts';
 
 /**
- * The state machine `shop`: the users, products and orders of a shop, each implemented in its own file. A command that
- * is not possible returns a `refused` result with a reason. The state machine does no authorization.
+ * Creates the state machine `shop`: the users, products and orders of a shop, each implemented in its own file. A command
+ * that is not possible returns a `refused` result with a reason. The state machine does no authorization.
+ *
+ * @param queues - receives the jobs of subscriptions
  */
-export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
-  apply: applyShop,
-  query: queryShop,
-  hideExpired: hideExpiredSession,
-  spacesFor: ({ kind }) => [
-    SHOP_REQUESTS.name,
-    ...(kind === 'read-order' || kind === 'find-orders' ? ['root'] : []),
-    ...(kind === 'read-restore' ? [BACKUPS] : []),
-  ],
-  expire: expireShop,
-  nextDeadlineMs: nextShopDeadlineMs,
-  upgrade: upgradeShop,
-  mayGrow: ({ kind }) => SHOP_COMMANDS[kind].space !== 'none',
-  usesReserve: ({ kind }) => SHOP_COMMANDS[kind].space === 'reserve',
-  actorOf: (command) => ('actor' in command ? command.actor : undefined),
-  // Among the due tasks may be the removal of a deleted user's address from orders.
-  pendingRemoval: (records, timeMs) =>
-    (SHOP_DEADLINES.firstMs(records) ?? Infinity) <= timeMs ? 'orders' : undefined,
-  lastPersonalDeletion: readLastUserDeletion,
-});
+export function createShop(queues: JobQueues): MachineOf<typeof SHOP_REQUESTS> {
+  return defineBuiltInMachine(SHOP_REQUESTS, {
+    apply: (records, command, at) => applyShop(records, command, queues, at),
+    query: queryShop,
+    hideExpired: hideExpiredSession,
+    spacesFor: ({ kind }) => [
+      SHOP_REQUESTS.name,
+      ...(kind === 'read-order' || kind === 'find-orders' ? ['root'] : []),
+      ...(kind === 'read-restore' ? [BACKUPS] : []),
+    ],
+    expire: (records, at) => expireShop(records, queues, at),
+    nextDeadlineMs: nextShopDeadlineMs,
+    upgrade: upgradeShop,
+    mayGrow: ({ kind }) => SHOP_COMMANDS[kind].space !== 'none',
+    usesReserve: ({ kind }) => SHOP_COMMANDS[kind].space === 'reserve',
+    actorOf: (command) => ('actor' in command ? command.actor : undefined),
+    // Among the due tasks may be the removal of a deleted user's address from orders.
+    pendingRemoval: (records, timeMs) =>
+      (SHOP_DEADLINES.firstMs(records) ?? Infinity) <= timeMs ? 'orders' : undefined,
+    lastPersonalDeletion: readLastUserDeletion,
+    queuesOverBudget: (tree, stateBytesMax) => findQueuesOverBudget(tree, queues, stateBytesMax),
+  });
+}
 
 /** A record that a command changes, and its name in error messages. */
 interface Subject {
@@ -51,14 +58,15 @@ interface Subject {
   readonly record: { readonly modRevision?: number } | undefined;
 }
 
-function applyShop(records: Records, command: ShopCommand, at: At): Applied<ShopResult> {
+function applyShop(records: Records, command: ShopCommand, queues: JobQueues, at: At): Applied<ShopResult> {
   if (at.clusterVersion < SINCE.idempotencyKeys) return applyOne(records, command, at);
   const known = replayResult(records, command, at);
   if (known !== undefined) return known;
   const applied = checkRevisions(records, command) ?? applyOne(records, command, at);
   cacheResult(records, command, applied.result, at);
   appendToChangeLog(records, applied.events, at, 'reason' in command ? command.reason : undefined);
-  return applied;
+  const jobs = sendOrderJobs(records, applied.events, queues, at);
+  return jobs.length === 0 ? applied : { result: applied.result, events: [...applied.events, ...jobs] };
 }
 
 function applyOne(records: Records, command: ShopCommand, at: At): Applied<ShopResult> {
@@ -81,6 +89,9 @@ function applyOne(records: Records, command: ShopCommand, at: At): Applied<ShopR
       return archiveOrders(records, command, at);
     case 'set-currency':
       return applySettingsCommand(records, command);
+    case 'subscribe':
+    case 'unsubscribe':
+      return applySubscriptionCommand(records, command);
     default:
       return applyOrderCommand(records, command, at);
   }

@@ -1,4 +1,5 @@
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
+import type { ShopMeta } from './meta.ts';
 /** Users of the shop, their sessions, and the commands that change them. */
 
 /** Role of a user. The state machine only stores the role; the services built on it use the role for authorization. */
@@ -16,6 +17,8 @@ export interface User {
   readonly role?: Exclude<Role, 'customer'>;
   /** Wall-clock time of the registration, in ms since 1970. */
   readonly registeredWallMs: number;
+  /** The application's own data. Absent if there is none. */
+  readonly meta?: ShopMeta;
   /** Revision of the last change. Absent in old records. */
   readonly modRevision?: number;
 }
@@ -42,6 +45,7 @@ export type UserCommand =
       readonly email: string;
       readonly passwordHash: PasswordHash;
       readonly displayName?: string;
+      readonly meta?: ShopMeta;
     }
   /** A new password closes all sessions of the user, except `keepSessionId`. */
   | {
@@ -53,6 +57,8 @@ export type UserCommand =
       /** New display name. An empty string removes it. */
       readonly displayName?: string;
       readonly role?: Role;
+      /** The application's own data: a JSON object of at most 4 KiB. It replaces the earlier one, and `{}` removes it. */
+      readonly meta?: ShopMeta;
       readonly keepSessionId?: number;
       /** The command is refused as `changed` unless the user has this `modRevision`. */
       readonly ifRevision?: number;

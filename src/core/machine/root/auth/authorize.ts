@@ -12,6 +12,7 @@ import { getUser, readAuth } from '../../store/auth/auth-records.ts';
 import { AUTH, QUEUE_INSPECTION } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
 import { formatPermission, permissionPrefixOf } from '../../store/auth/permission-names.ts';
+import { BUILT_IN_REQUESTS } from '../built-in-requests.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */
@@ -61,21 +62,44 @@ export function missingDelegation(tree: RecordTree, server: string, user: string
   return check.missing;
 }
 
-/** Describes which permission a user lacks, and how to grant it. */
-export function explainDenial(user: string, missing: Permission): string {
+/** Returns the permissions that a denied request lacks after its first one, if its state machine has `namesAllMissing`. */
+export function furtherMissingPermissions(
+  tree: RecordTree,
+  user: string,
+  request: AccessRequest,
+): readonly Permission[] {
+  if (request.kind !== 'query' || BUILT_IN_REQUESTS.get(request.machine)?.namesAllMissing !== true) return [];
+  const check = new UserPermissionCheck(user, tree, readAuth(tree.space(AUTH)));
+  check.missingKeys = [];
+  check.query(request.machine, request.body);
+  return check.missingKeys.filter((permission) => permission !== check.missing);
+}
+
+/** Describes which permissions a user lacks, and how to grant them. */
+export function explainDenial(
+  user: string,
+  missing: Permission,
+  further: readonly Permission[] = [],
+): string {
   if (user === ANONYMOUS) return rewordStored(describeDenial(user, missing));
-  const { machine, may, from, to } = missing;
-  const resource = permissionPrefixOf(machine) ?? machine;
-  const keys = describeKeys(machine === QUEUE_INSPECTION ? 'queue' : resource, from, to).replace(
-    /^all of (collection|queue|lock|lease)$/,
-    'all $1s',
-  );
+  const all = [missing, ...further];
+  const [actions, flags] = [all.map(describeAction).join(', '), all.map(describeFlag).join(' ')];
+  return `${user} ${MAY_NOT} ${actions}: ask an administrator for a role with ${flags}`;
+}
+
+function describeAction({ machine, may, from, to }: Permission): string {
+  const resource = machine === QUEUE_INSPECTION ? 'queue' : (permissionPrefixOf(machine) ?? machine);
+  return `${may} ${describeKeys(resource, from, to).replace(/^all of (collection|queue|lock|lease)$/, 'all $1s')}`;
+}
+
+function describeFlag(permission: Permission): string {
+  const { machine, may, from, to } = permission;
   // A permission flag can express only a single key or a prefix. Other ranges and long keys are described in words.
   const fitsFlag = from.length <= KEY_LENGTH_SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
   const grant = fitsFlag
-    ? shellQuote(formatPermission(missing))
-    : `on a prefix of ${resource} that covers it`;
-  return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;
+    ? shellQuote(formatPermission(permission))
+    : `on a prefix of ${permissionPrefixOf(machine) ?? machine} that covers it`;
+  return `--${may} ${grant}`;
 }
 
 /**

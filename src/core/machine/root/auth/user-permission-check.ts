@@ -37,6 +37,8 @@ export class UserPermissionCheck implements PermissionCheck {
   readonly #permissions: PermissionSet;
   /** The first required permission that the user lacks; undefined if the request is allowed so far. */
   missing: Permission | undefined;
+  /** If set, `key` adds each missing permission to it. */
+  missingKeys: Permission[] | undefined;
   /** Whether the command that is being checked gets only a dry run, for which read permission suffices. */
   #isReadEnough = false;
 
@@ -54,8 +56,11 @@ export class UserPermissionCheck implements PermissionCheck {
   key(machine: string, may: Verb, key: string): void {
     if (machine === KV && isReserved(may, key)) this.#requireGateway();
     if (this.#isReadEnough && this.#permissions.hasKey(machine, 'read', key)) return;
-    if (this.missing === undefined && !this.#permissions.hasKey(machine, may, key))
-      this.missing = { machine, may, from: key, to: `${key}\0` };
+    if (this.missing !== undefined && this.missingKeys === undefined) return;
+    if (this.#permissions.hasKey(machine, may, key)) return;
+    const permission = { machine, may, from: key, to: `${key}\0` };
+    this.missing ??= permission;
+    this.missingKeys?.push(permission);
   }
 
   range(machine: string, may: Verb, from: string, to: string | undefined): void {

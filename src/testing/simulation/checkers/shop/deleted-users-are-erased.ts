@@ -5,7 +5,7 @@ import { machineRecords } from '../../machine-records.ts';
 import { claim } from '../../violation.ts';
 import type { ShopContents, ShopRule, ShopStep } from './shop-step.ts';
 
-/** Rule: deleting a user erases their name, email and postal address. Only an open order retains its address. */
+/** Rule: deleting a user erases their name, email, postal address and `meta`. Only an open order retains the last two. */
 export class DeletedUsersAreErased implements ShopRule {
   /** Strings that identify a user, each with the last user who supplied it. */
   readonly #owners = new Map<string, number>();
@@ -24,7 +24,7 @@ export class DeletedUsersAreErased implements ShopRule {
   checkRecords(records: ReadRecords, { orders }: ShopContents): void {
     if (this.#deleted.size === 0) return;
     const open = new Set(
-      [...orders.values()].filter(isOpen).flatMap(({ address = {} }) => Object.values(address)),
+      [...orders.values()].filter(isOpen).flatMap(({ address, meta }) => textsOf([address, meta])),
     );
     for (const [key, value] of machineRecords(records, 'shop').range('', undefined)) {
       for (const text of [key.slice(key.indexOf('/') + 1), ...textsOf(value)]) {
@@ -45,13 +45,14 @@ function isOpen({ state }: Order): boolean {
 }
 
 function textsIn(command: ShopCommand): readonly string[] {
-  const { name, email, displayName, address } = command as {
+  const { name, email, displayName, address, meta } = command as {
     readonly name?: string;
     readonly email?: string;
     readonly displayName?: string;
     readonly address?: Readonly<Record<string, string>>;
+    readonly meta?: object;
   };
-  return [name, email, displayName, ...Object.values(address ?? {})].filter((text) => text !== undefined);
+  return [name, email, displayName, ...textsOf([address, meta])].filter((text) => text !== undefined);
 }
 
 function textsOf(value: unknown): readonly string[] {

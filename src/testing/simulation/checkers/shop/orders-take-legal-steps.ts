@@ -21,6 +21,7 @@ const REACHES: Readonly<Partial<Record<ShopCommand['kind'], readonly OrderState[
   'create-order': ['created', 'paid'],
   'place-order': ['created', 'paid'],
   'open-cart': ['cart'],
+  'ensure-cart': ['cart'],
   checkout: ['created', 'paid'],
   'pay-order': ['paid'],
   'record-payment': ['created', 'paid'],

@@ -1,4 +1,5 @@
-import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
+import { REPEATED_TOKENS_MAX } from '../../../../core/machine/features/shop/shop-limits.ts';
+import { claimAt, EXACT_REPLAYS_VERSION, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
  * Rule: a session's token is valid until the session expires or is closed, or its user changes the password or is deleted. A
@@ -16,8 +17,8 @@ export class SessionsEnd implements ShopRule {
   readonly #tokens = new Map<string, number>();
   /** Log index at which each user's password was set. */
   readonly #passwords = new Map<number, number>();
-  /** The latest password reset token, by user. */
-  readonly #resets = new Map<number, string>();
+  /** The tokens of the latest password reset, by user. */
+  readonly #resets = new Map<number, readonly string[]>();
   /** The role and email address of each user. */
   readonly #accounts = new Map<number, string>();
 
@@ -75,9 +76,9 @@ export class SessionsEnd implements ShopRule {
         this.#end(command.userId, command.keepSessionId);
         return;
       case 'issue-reset':
-        for (const [userId, token] of this.#resets)
-          if (token === String(command.tokenHash)) this.#resets.delete(userId);
-        this.#resets.set(command.userId, String(command.tokenHash));
+        for (const [userId, tokens] of this.#resets)
+          if (tokens.includes(String(command.tokenHash))) this.#resets.delete(userId);
+        this.#resets.set(command.userId, [String(command.tokenHash)]);
         return;
       case 'update-user':
         if (command.passwordHash === undefined) return;
@@ -86,7 +87,7 @@ export class SessionsEnd implements ShopRule {
         return;
       case 'reset-password': {
         const { userId } = result.kind === 'user' ? result.user : { userId: 0 };
-        const isIssued = this.#resets.get(userId) === String(command.tokenHash);
+        const isIssued = this.#resets.get(userId)?.includes(String(command.tokenHash)) === true;
         claimAt(isIssued, step, () => `user ${userId} got a new password with an old token`);
         this.#resets.delete(userId);
         this.#passwords.set(userId, passwordIndex);
@@ -101,12 +102,20 @@ export class SessionsEnd implements ShopRule {
     }
   }
 
-  /** Handles a repeated login request, whose new token replaces the session's original token. */
-  #repeat({ command, result }: NonNullable<ShopStep['applied']>): void {
-    if (command.kind !== 'start-session' || result.kind !== 'session') return;
+  /** Handles a repeated login or password reset, whose new token joins the latest earlier ones. */
+  #repeat({ command, result, clusterVersion }: NonNullable<ShopStep['applied']>): void {
+    if (command.kind !== 'start-session' && command.kind !== 'issue-reset') return;
+    const token = String(command.tokenHash);
+    const isExact = clusterVersion >= EXACT_REPLAYS_VERSION;
+    const withToken = (tokens: readonly string[]): readonly string[] =>
+      [...new Set([...tokens, token])].slice(isExact ? -REPEATED_TOKENS_MAX : -1);
+    if (result.kind === 'reset-issued' && isExact)
+      this.#resets.set(result.userId, withToken(this.#resets.get(result.userId) ?? []));
+    if (result.kind !== 'session') return;
     const { sessionId } = result.session;
-    for (const [token, id] of this.#tokens) if (id === sessionId) this.#tokens.delete(token);
-    this.#tokens.set(String(command.tokenHash), sessionId);
+    const earlier = [...this.#tokens].filter(([, id]) => id === sessionId).map(([each]) => each);
+    for (const each of [...earlier, token]) this.#tokens.delete(each);
+    for (const each of withToken(earlier)) this.#tokens.set(each, sessionId);
   }
 
   #end(userId: number, retainedId?: number): void {

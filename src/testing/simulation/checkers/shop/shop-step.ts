@@ -21,7 +21,12 @@ export interface Change<T> {
 export interface AppliedShopCommand {
   readonly command: ShopCommand;
   readonly result: ShopResult;
+  /** The cluster version under which it was applied; `Infinity` if that is always the latest. */
+  readonly clusterVersion: number;
 }
+
+/** From this cluster version on, a replay compares the commands about users too, and keeps their earlier tokens. */
+export const EXACT_REPLAYS_VERSION = 23;
 
 /** Contents of the shop after an entry, by id. */
 export interface ShopContents {

@@ -69,9 +69,14 @@ export class ShopSteps {
 }
 
 /** Returns the entry's command, if it is a shop command that took effect in that entry. */
-function appliedCommandIn({ logged, outcome, effective }: ReferenceEntry): AppliedShopCommand | undefined {
+function appliedCommandIn({
+  logged,
+  outcome,
+  effective,
+  clusterVersion = Infinity,
+}: ReferenceEntry): AppliedShopCommand | undefined {
   if (logged.machine !== 'shop' || !effective || outcome.kind !== 'applied') return undefined;
-  return { command: logged.body as ShopCommand, result: outcome.result as ShopResult };
+  return { command: logged.body as ShopCommand, result: outcome.result as ShopResult, clusterVersion };
 }
 
 function changesIn<T>(changes: readonly Changed[], space: string): readonly Change<T>[] {

@@ -1,3 +1,4 @@
+import { jobQueues } from '../../../../../src/core/machine/features/queue/job-queues.ts';
 import type {
   Order,
   Product,
@@ -6,7 +7,7 @@ import type {
   ShopQueryRequest,
   ShopResult,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { shop } from '../../../../../src/core/machine/features/shop/shop.ts';
+import { createShop } from '../../../../../src/core/machine/features/shop/shop.ts';
 import { present } from '../../../../../src/lib/base/assert.ts';
 import type { PasswordHash } from '../../../../../src/lib/base/password-hash.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
@@ -18,7 +19,7 @@ type QueryResultOf<Kind> = Extract<ShopQueryResult, { kind: Kind }>;
 /** A shop without Raft. Each method applies one command, or sends one query. */
 export class ShopStore extends Store {
   constructor(clusterVersion: number = PROTOCOL_6) {
-    super([shop]);
+    super([createShop(jobQueues)]);
     if (clusterVersion > 1) this.raise(clusterVersion);
   }
 

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { jobQueues } from '../../../../../src/core/machine/features/queue/job-queues.ts';
 import type {
   Order,
   Product,
@@ -9,7 +10,7 @@ import type {
   ShopQueryRequest,
   ShopResult,
 } from '../../../../../src/core/machine/features/shop/shop-types.ts';
-import { shop } from '../../../../../src/core/machine/features/shop/shop.ts';
+import { createShop } from '../../../../../src/core/machine/features/shop/shop.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 import { passwordHash } from './shop-store.ts';
@@ -47,7 +48,7 @@ function reasonOf(result: ShopResult): string {
 }
 
 test('names and email addresses are unique regardless of case, and only a login returns the hash', () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const userId = register(store, 'Ada');
   const other = register(store, 'grace');
   const taken = (name: string, email: string): string =>
@@ -83,7 +84,7 @@ test('names and email addresses are unique regardless of case, and only a login 
 });
 
 test('an order takes stock, is paid once, and is then confirmed or cancelled', () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const userId = register(store, 'ada');
   const productId = addProduct(store, 5);
   const step = (kind: 'pay-order' | 'confirm-order' | 'cancel-order', orderId: number): string =>
@@ -122,7 +123,7 @@ test('an order takes stock, is paid once, and is then confirmed or cancelled', (
 });
 
 test('an order keeps the price from the time it was created', () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const userId = register(store, 'ada');
   const productId = addProduct(store, 5, 100);
   const orderId = createOrder(store, userId, productId, 2);
@@ -139,7 +140,7 @@ test('an order keeps the price from the time it was created', () => {
 });
 
 test("products and a user's orders are listed with pagination", () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const ada = register(store, 'ada');
   const bob = register(store, 'bob');
   const products = [1, 2, 3].map(() => addProduct(store, 10));
@@ -161,7 +162,7 @@ test("products and a user's orders are listed with pagination", () => {
 });
 
 test('a SKU is unique regardless of case, and finds its product', () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const add = (sku: string): ShopResult =>
     run(store, { kind: 'add-product', name: 'Cup', priceMinor: 1, stock: 1, sku });
   const find = (sku: string): number | undefined => {
@@ -183,7 +184,7 @@ test('a SKU is unique regardless of case, and finds its product', () => {
 });
 
 test('a product that is not on sale cannot be ordered, and can be left out of lists', () => {
-  const store = new Store([shop]);
+  const store = new Store([createShop(jobQueues)]);
   const userId = register(store, 'ada');
   const [cup, mug] = ['Cup', 'mug'].map((name) => {
     const result = run(store, { kind: 'add-product', name, priceMinor: 1, stock: 1, active: false });
@@ -239,8 +240,8 @@ test('random commands never lose stock, and produce equal records on every node'
   );
   await fc.assert(
     fc.property(steps, (list) => {
-      const store = new Store([shop]);
-      const mirror = new Store([shop]);
+      const store = new Store([createShop(jobQueues)]);
+      const mirror = new Store([createShop(jobQueues)]);
       for (const each of [store, mirror]) {
         register(each, 'ada');
         register(each, 'bob');
@@ -299,7 +300,7 @@ test('random commands never lose stock, and produce equal records on every node'
 });
 
 function refuse(body: unknown): string {
-  const parsed = shop.parseCommand(body);
+  const parsed = createShop(jobQueues).parseCommand(body);
   return parsed.kind === 'parsed' ? 'parsed' : parsed.message;
 }
 
