@@ -114,7 +114,7 @@ test('npm test adds the other packages, and leaves the files of the running clus
 test('vitest alone tests an edited source, also through the bundle', async () => {
   const files = {
     'test/core/raft/quorum.test.ts': 'src/core/raft/quorum.ts',
-    'test/client/unref.io.test.ts': 'src/index.ts',
+    'test/client/calls/unref.io.test.ts': 'src/index.ts',
   };
   for (const [file, source] of Object.entries(files)) {
     await vitest(file);
