@@ -1,6 +1,9 @@
-/** The store, the lines and the values with which the flags are tried. */
+/** The store, the lines and the values with which the flags are tried. The test of permissions runs the same lines. */
 
-export const FILES: Readonly<Record<string, string>> = {
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+
+export const FILES: Readonly<Record<string, string | Uint8Array>> = {
   'keys.jsonl': '{"key":"k/a","value":"imported"}\n',
   'change.txn': '\ndelete k/ --prefix\n',
   'people.csv': 'id,age,note\nann,7,x\neve,8,ä\n',
@@ -10,6 +13,9 @@ export const FILES: Readonly<Record<string, string>> = {
   'gateway.yaml': 'routes:\n  - path: /a\n    to: web\n',
   'other.yaml': 'routes:\n  - path: /b\n    to: web\n',
   'password.txt': 'another long password\n',
+  'migrations.mjs': `import { defineCollection, defineMigration, field } from '${new URL('../../../../dist/package/index.js', import.meta.url).href}';
+    export default [defineMigration('x', { collection: defineCollection('x', { schema: { id: field.text({ max: 9 }) }, key: 'id' }) })];`,
+  'snapshot.db': gunzipSync(readFileSync(new URL('../../../apps/etcd/etcd-3.4.db.gz', import.meta.url))),
   'taken.txt': 'taken\n',
 };
 
@@ -51,7 +57,7 @@ export const SEED_LINES: readonly string[] = [
 
 /**
  * The operands and required flags with which each command is run. A command that is not listed needs none. Every flag is
- * tried with each of a command's lines, so list one for each of its modes.
+ * tried with each of a command's lines, so list one for each of its modes. `ORDER` stands for an order's ID, and `PORT` for a node's port.
  */
 export const LINES: Readonly<Record<string, readonly string[]>> = {
   get: ['k/b', 'k/a k/b', '--prefix k/', '--prefix k/ --count'],
@@ -187,6 +193,23 @@ export const LINES: Readonly<Record<string, readonly string[]>> = {
   'token add': ['ann'],
   'token show': ['1'],
   'token delete': ['1'],
+  'lock hold': ['x true'],
+  'elect lead': ['x me'],
+  sql: ['FROM"x"'],
+  'collection watch': ['x'],
+  migrate: ['migrations.mjs'],
+  'queue work': ['x true'],
+  schedule: ['x @daily true'],
+  'service restart': ['x'],
+  run: ['--service x --port PORT sleep 9'],
+  'etcd import': ['snapshot.db --continue'],
+  'why refused': ['x'],
+  'member add': ['127.0.0.1:1'],
+  'member spare': ['2'],
+  'backup save': ['backup.file'],
+  'backup run': ['--to . --once'],
+  'backup prune': ['--to . --keep-last 1 --yes'],
+  'backup undo': ['. --prefix a --revisions 1 --yes'],
 };
 
 /** Values for flags, by the flag's name. */

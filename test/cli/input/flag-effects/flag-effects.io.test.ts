@@ -64,10 +64,8 @@ test.each(SAMPLE)('each flag of "%s" has an effect, or is refused', async (path,
 
 test('every line and exception names a command', () => {
   const paths = ALL.map(([path]) => path);
-  const named = [
-    ...Object.keys(LINES),
-    ...Object.keys({ ...UNCHANGING_FLAGS, ...UNTRIED_FLAGS }).map((name) => name.split(' --')[0]),
-  ];
+  expect(Object.keys(LINES).filter((name) => !paths.includes(name))).toEqual([]);
+  const named = Object.keys({ ...UNCHANGING_FLAGS, ...UNTRIED_FLAGS }).map((name) => name.split(' --')[0]);
   expect(named.filter((name) => !TRIED.some(([path]) => path === name))).toEqual([]);
   expect(Object.keys(UNTRIED_COMMANDS).filter((name) => !paths.some((path) => isWithin(path, name)))).toEqual(
     [],
