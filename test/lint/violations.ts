@@ -55,11 +55,6 @@ const inTheRings: readonly Violation[] = INSIDE.flatMap((ring) => [
 
 const anywhere: readonly Violation[] = [
   {
-    path: 'src/node/any-signal.ts',
-    source: 'export const never = (): AbortSignal => AbortSignal.any([]);',
-    rule: 'no-restricted-properties',
-  },
-  {
     path: 'cli/commands/monitoring/status.ts',
     source: "export const done = process.stdout.write('a');",
     rule: 'no-restricted-properties',

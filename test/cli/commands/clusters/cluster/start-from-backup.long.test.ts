@@ -24,10 +24,10 @@ test.each([
   ['--from', undefined, 3],
   ['a restore into n1', 'n1', 1],
   ['a restore into n1/data', 'n1/data', 1],
-])('%s starts a local cluster with the data, and --no-consul is remembered', async (_, place, nodes) => {
+])('%s starts a local cluster with the data, and --no-consul is remembered', async (_, target, nodes) => {
   const { cwd, start } = await setUpBackup();
-  if (place !== undefined) await run(['backup', 'restore', 'monday.backup', join('local', place)], { cwd });
-  const flags = place === undefined ? ['--from', 'monday.backup'] : ['--nodes', '1'];
+  if (target !== undefined) await run(['backup', 'restore', 'monday.backup', join('local', target)], { cwd });
+  const flags = target === undefined ? ['--from', 'monday.backup'] : ['--nodes', '1'];
   const started = await start('--no-consul', ...flags);
   expect(started, started.stderr).toMatchObject({ status: 0 });
   const { endpoints } = JSON.parse(started.stdout) as { readonly endpoints: string[] };
