@@ -76,7 +76,8 @@ const NAME = 'events tell changes';
  * Checks that the events of each entry match its changes:
  * - A command that changes the part of a record visible to watchers emits an event for it.
  * - The record's last event shows its state after the command.
- * - No event refers to a record that did not change, except a key that one batch creates and deletes again.
+ * - No event refers to a record that did not change, except a key that one batch creates and deletes again, and a cart
+ *   that has become an order.
  *
  * The rules follow the state machines' documented guarantees, not the code that emits the events.
  *
@@ -124,8 +125,11 @@ function check(
     const first = events.find((event) => event.key === key);
     const isTransient =
       kind === 'delete' && first?.kind === 'put' && (first.value as KvPutEvent).version === 1;
+    // A timer can change a cart that the entry's command then turns into an order, whose events have another key.
+    const hasBecomeOrder =
+      kind === 'cart-changed' && events.some((event) => event.key === key.replace('cart/', 'order/'));
     claim(
-      isTransient,
+      isTransient || hasBecomeOrder,
       NAME,
       () => `entry ${index} of ${machine}, ${key}: it has an event, but did not change`,
     );

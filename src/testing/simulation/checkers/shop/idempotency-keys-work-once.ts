@@ -40,7 +40,7 @@ export class IdempotencyKeysWorkOnce implements ShopRule {
 function isAutomatic({ kind, value }: StoreEvent, { shop }: ShopStep): boolean {
   if (AUTOMATIC_EVENT_KINDS.includes(kind)) return true;
   const { cancelledBy, userId } = value as Order;
-  if (kind === 'order-updated') return !shop.users.has(userId);
+  if (kind === 'order-updated' || kind === 'cart-changed') return !shop.users.has(userId);
   return kind === 'order-cancelled' && cancelledBy === 'expiry';
 }
 
