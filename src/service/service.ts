@@ -68,6 +68,8 @@ export class Service implements AsyncDisposable {
   readonly #dependencies: ServiceDependencies;
   readonly #remoteServices = new Map<string, RemoteService>();
   readonly #drainActions: (() => unknown)[] = [];
+  /** Whether the drain actions have been called. */
+  #hasDrained = false;
   readonly #registrations: Registrations;
   readonly #ticker: NodeJS.Timeout;
   #isReady = false;
@@ -149,10 +151,11 @@ export class Service implements AsyncDisposable {
     return this.#remoteServices.values();
   }
 
-  /** Runs `action` when the service starts draining, for example to close WebSockets gracefully. */
+  /** Runs `action` when the service starts draining, for example to close WebSockets gracefully. After that, it runs at once. */
   onDrain(action: () => unknown): void {
     checkArguments(arguments, { call: 'onDrain()', count: 1, fail: wrongOption });
-    this.#drainActions.push(bindListener(action));
+    if (this.#hasDrained) void Promise.allSettled([Promise.try(action)]);
+    else this.#drainActions.push(bindListener(action));
   }
 
   /**
@@ -227,6 +230,7 @@ export class Service implements AsyncDisposable {
       await this.#registrations.report('draining');
       await sleep(noticeMs);
     }
+    this.#hasDrained = true;
     const goodbyes = this.#drainActions.map(async (action) => action());
     await waitAtMost(Promise.allSettled([workload.finish(), ...goodbyes]), DRAIN_TIMEOUT_MS);
     await this.#registrations.close();

@@ -44,6 +44,16 @@ test('a joined service gives up its shards while it is drained, and when it clos
   await untilOwners(client, 'aaaa');
 });
 
+test('a member whose service has closed already leaves at once', async () => {
+  const { cluster, client } = await setUp(1);
+  const service = await startService({ service: 'api', store: cluster.endpoints }, () => {});
+  await service.close();
+  let hasLeft = false;
+  void takePart(client, { service }).then(() => (hasLeft = true));
+  await until('the member to leave', () => hasLeft);
+  await untilOwners(client, '');
+});
+
 test('a member needs only its own keys and locks, and fails without the locks', async () => {
   await using guarded = await GuardedCluster.start(1, {
     ann: [own('kv'), own('kvorum-lock')],
