@@ -19,8 +19,7 @@ const NODE_NAME = /^n\d+$/;
  * @throws ClusterError `bad-request` if a start would ignore a node's data
  */
 export async function adoptRestoredNode(directory: ClusterDirectory, firstPort: number): Promise<boolean> {
-  const names = tryOr(() => readdirSync(directory.path), []);
-  const nodePaths = names.filter((name) => NODE_NAME.test(name)).map((name) => join(directory.path, name));
+  const nodePaths = listNodePaths(directory);
   const waiting = join(directory.path, RESTORED_NAME);
   const misplaced = [waiting, ...nodePaths].filter(holdsNode);
   const isNew = directory.read() === undefined;
@@ -43,6 +42,18 @@ export async function adoptRestoredNode(directory: ClusterDirectory, firstPort: 
   }
   directory.write({ clusterId, nodes: await allocateAddresses(firstPort, [nodeId]), nodeFlags: [] });
   return true;
+}
+
+/** Returns the path of a node's data at `DIR/nN` or `DIR/nN/data`; undefined if there is none. */
+export function findPlacedNode(directory: ClusterDirectory): string | undefined {
+  return listNodePaths(directory)
+    .flatMap((path) => [path, join(path, 'data')])
+    .find(holdsNode);
+}
+
+function listNodePaths(directory: ClusterDirectory): readonly string[] {
+  const names = tryOr(() => readdirSync(directory.path), []);
+  return names.filter((name) => NODE_NAME.test(name)).map((name) => join(directory.path, name));
 }
 
 function holdsNode(path: string): boolean {

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { RESTORED_NAME } from '../../../../cluster/adopt-restored-node.ts';
+import { findPlacedNode, RESTORED_NAME } from '../../../../cluster/adopt-restored-node.ts';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
 import { dirFlag } from '../../../../cluster/dir-flag.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
@@ -17,8 +17,13 @@ import type { ClusterFlags } from './run.ts';
 /** Restores the backup of `cluster start --from`, where the start then finds it. */
 export async function restoreFirstNode(file: string, flags: ClusterFlags & IdentityFlags): Promise<void> {
   const { dir } = flags;
-  if (new ClusterDirectory(dir).read() !== undefined)
+  const directory = new ClusterDirectory(dir);
+  if (directory.read() !== undefined)
     throw badUsage(`${dir} already holds a cluster; start it without --from, or restore into another --dir`);
+  // A start would adopt neither of two nodes.
+  const placed = findPlacedNode(directory);
+  if (placed !== undefined)
+    throw badUsage(`${placed} already holds a node; start it without --from, or restore into another --dir`);
   const checkHeader = async (header: BackupHeader): Promise<void> => {
     if ((await findNotedErasure(await openStorage(file), dirname(file), header, note)) === undefined) return;
     const restore = `npx kvorum backup restore ${shellQuote(file)} ${shellQuote(join(dir, 'n1'))} --restore-erased`;

@@ -13,7 +13,9 @@ async function setUpBackup() {
   await run(['backup', 'save', 'monday.backup'], { endpoints, cwd });
   const cluster = (...words: string[]) => runAsProcess(['cluster', ...words, '--dir', 'local'], { cwd });
   const port = String((await freePorts(1))[0]);
-  onTestFinished(async () => void (await cluster('stop')));
+  onTestFinished(async () => {
+    await cluster('stop');
+  });
   return {
     cwd,
     start: (...flags: string[]) => cluster('start', '--port', port, '--detach', '--json', ...flags),
@@ -29,7 +31,7 @@ test.each([
   if (target !== undefined) await run(['backup', 'restore', 'monday.backup', join('local', target)], { cwd });
   const flags = target === undefined ? ['--from', 'monday.backup'] : ['--nodes', '1'];
   const started = await start('--no-consul', ...flags);
-  expect(started, started.stderr).toMatchObject({ status: 0 });
+  expect(started).toMatchObject({ status: 0 });
   const { endpoints } = JSON.parse(started.stdout) as { readonly endpoints: string[] };
   expect(endpoints).toHaveLength(nodes);
   expect((await run(['get', 'colour'], { endpoints })).stdout).toBe('blue');
@@ -42,4 +44,11 @@ test('a restore into a cluster that exists is never ignored', async () => {
   await start('--nodes', '1', '--no-consul');
   await run(['backup', 'restore', 'monday.backup', 'local/n2'], { cwd });
   expect(await start()).toMatchObject({ status: 2, stderr: expect.stringContaining('would ignore') });
+});
+
+test('--from refuses a directory that holds a node, which then still starts', async () => {
+  const { cwd, start } = await setUpBackup();
+  await run(['backup', 'restore', 'monday.backup', 'local/n1'], { cwd });
+  expect(await start('--from', 'monday.backup')).toMatchObject({ status: 2 });
+  expect(await start('--nodes', '1', '--no-consul')).toMatchObject({ status: 0 });
 });
