@@ -14,6 +14,9 @@ import type { DirectoryEntry } from './list-directory.ts';
 const HOOK_VARIABLES: readonly string[] = ['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'GIT_COMMON_DIR'];
 /** Maximum number of characters of an author's name in a message, which leaves the rest to the subject. */
 const AUTHOR_LENGTH_MAX = 100;
+/** How `git ls-files` marks a submodule, and a file that a sparse checkout omits. */
+const SUBMODULE_MODE = '160000';
+const SKIPPED_STATUS = 'S';
 
 /** A directory in a git checkout. Its methods run git, and throw CommandFailure BAD_USAGE if that fails. */
 export class GitCheckout {
@@ -41,6 +44,16 @@ export class GitCheckout {
     return this.#list('ls-files', '--others', '--ignored', '--exclude-standard').map((path) =>
       path.replace(/\/$/, ''),
     );
+  }
+
+  /** Lists the relative paths that are not checked out: uninitialized submodules, and files outside a sparse checkout. */
+  listAbsent(): readonly string[] {
+    return this.#list('ls-files', '-t', '--stage').flatMap((line) => {
+      const path = line.slice(line.indexOf('\t') + 1);
+      const [status, mode] = line.split(' ');
+      const isUninitialized = mode === SUBMODULE_MODE && !existsSync(join(this.#directory, path, '.git'));
+      return status === SKIPPED_STATUS || isUninitialized ? path : [];
+    });
   }
 
   /**

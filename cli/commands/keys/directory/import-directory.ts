@@ -29,9 +29,9 @@ import {
 } from '../differences.ts';
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
 import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
-import { compileGlobs, FileSelection } from './file-selection.ts';
+import { compileGlobs, FileSelection, parentsOf } from './file-selection.ts';
 import { GitCheckout } from './git-checkout.ts';
-import { selectFiles } from './select-files.ts';
+import { checkPruned, selectFiles } from './select-files.ts';
 import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
 
 /** The flags of `kvorum import` that apply to a directory. */
@@ -71,10 +71,16 @@ export async function importDirectory(
   const current = await readKeySnapshot(cli.client.kv, { prefix }, options);
   const files = paths.map((path) => ({ path, key: prefix + path, source: join(directory, path) }));
   checkSizes(files, current, cli.client.channel.frameBytesMax ?? Infinity);
-  const staying = [...current.entries].filter(
-    ([, { key }]) => flags.prune !== true || !isSelected(key.slice(prefix.length)),
-  );
+  // The selection alone does not know the paths that lead through a link to a skipped file.
+  const named = new Set(skipped.map(({ path }) => path.replace(/\/$/, '')).filter(isSelected));
+  const isPrunable = (path: string): boolean =>
+    flags.prune === true && isSelected(path) && ![path, ...parentsOf(path)].some((each) => named.has(each));
+  const staying = [...current.entries].filter(([, { key }]) => !isPrunable(key.slice(prefix.length)));
   const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, flags))]);
+  const pruned = [...current.entries].flatMap(([binary, { key }]) =>
+    wanted.has(binary) ? [] : key.slice(prefix.length),
+  );
+  if (flags.git) checkPruned(directory, pruned);
   await warnUnlessKept(cli, { prefix }, flags);
   const change = async ({ client, call }: CliContext): Promise<Replaced> =>
     requireReplaced(await replaceKeys(client.channel, current, wanted, { message, defaults }, call));

@@ -12,7 +12,11 @@ export interface DirectoryEntry {
   readonly skipReason: SkipReason | undefined;
 }
 
-/** Lists a tree in the order of its names, parents first. It enters no link, and no directory in which nothing can be selected. */
+/**
+ * Lists a tree in the order of its names, parents first. It enters no link, and no directory in which nothing can be selected.
+ *
+ * @throws CommandFailure BAD_USAGE if an `--exclude` is not relative to the tree
+ */
 export function listDirectory(root: string, selection: FileSelection): readonly DirectoryEntry[] {
   const entries: DirectoryEntry[] = [];
   const visit = (within: string): void => {
@@ -26,7 +30,21 @@ export function listDirectory(root: string, selection: FileSelection): readonly 
     }
   };
   visit('');
+  selection.checkExcludes(
+    root,
+    entries.map(({ path }) => path),
+  );
   return entries;
+}
+
+/** Returns the selected paths of these kinds. */
+export function pathsOf(
+  entries: readonly DirectoryEntry[],
+  kinds: readonly DirectoryEntry['kind'][],
+): readonly string[] {
+  return entries.flatMap(({ path, kind, skipReason }) =>
+    skipReason === undefined && kinds.includes(kind) ? path : [],
+  );
 }
 
 function kindOf(entry: Dirent): DirectoryEntry['kind'] {

@@ -10,7 +10,7 @@ import { isDirectoryMarker } from '../../../shared/is-directory-marker.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
 import { FileSelection, parentsOf } from './file-selection.ts';
 import { readIgnored } from './git-checkout.ts';
-import { type DirectoryEntry, listDirectory } from './list-directory.ts';
+import { type DirectoryEntry, listDirectory, pathsOf } from './list-directory.ts';
 import type { SkippedPath } from './skipped-paths.ts';
 
 /** The flags that decide what an export changes. */
@@ -33,7 +33,7 @@ export interface ExportPlan {
   readonly keys: number;
   readonly writes: readonly FileWrite[];
   readonly deletions: readonly string[];
-  /** The directories that are empty after the deletions, and that no key needs. Children precede their parents. */
+  /** The directories that the deletions leave empty and no key needs, or that a key replaces. Children precede their parents. */
   readonly emptied: readonly string[];
   /** The keys that get no file. */
   readonly skipped: readonly SkippedPath[];
@@ -63,13 +63,13 @@ export function planExport(
       `there are no ${skipped.length === 0 ? '' : 'selected '}keys with the prefix ${JSON.stringify(prefix)}; nothing was written`,
       'If that is intended, add --allow-empty.',
     );
-  const selected = entries.filter(({ kind, skipReason }) => kind === 'file' && skipReason === undefined);
+  const selected = pathsOf(entries, ['file']);
   if (selected.length > 0 && flags.force !== true)
     throw badUsage(`${root} is not empty: add --force to replace its files`);
-  const others =
-    flags.prune === true ? selected.map(({ path }) => path).filter((path) => !files.has(path)) : [];
+  const others = flags.prune === true ? selected.filter((path) => !files.has(path)) : [];
   const isIgnored = flags.git && others.length > 0 ? readIgnored(root, entries) : () => false;
-  const deletions = others.filter((path) => !isIgnored(path) || selection.isIncluded(path));
+  const spared = new Set(selection.findUnnamed(pathsOf(entries, ['file', 'link']), isIgnored));
+  const deletions = others.filter((path) => !spared.has(path));
   const emptied = flags.prune === true ? findEmptied(entries, deletions, files) : [];
   const removed = new Set([...deletions, ...emptied]);
   checkUnobstructed(
@@ -122,8 +122,12 @@ function findEmptied(
   files: Files,
 ): readonly string[] {
   const deleted = new Set(deletions);
+  const shrunk = new Set(deletions.flatMap(parentsOf));
+  // A directory that was empty before may be a mount point, a submodule, or the destination of logs.
+  const isObsolete = (path: string): boolean =>
+    shrunk.has(path) || [path, ...parentsOf(path)].some((each) => files.has(each));
   const isRemovable = ({ path, kind, skipReason }: DirectoryEntry): boolean =>
-    kind === 'directory' ? skipReason === undefined : deleted.has(path);
+    kind === 'directory' ? skipReason === undefined && isObsolete(path) : deleted.has(path);
   const staying = [...files.keys(), ...entries.flatMap((entry) => (isRemovable(entry) ? [] : entry.path))];
   const needed = new Set(staying.flatMap(parentsOf));
   return entries

@@ -6,8 +6,8 @@ import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { type FileSelection, parentsOf } from './file-selection.ts';
-import { readIgnored } from './git-checkout.ts';
-import { type DirectoryEntry, listDirectory } from './list-directory.ts';
+import { GitCheckout, readIgnored } from './git-checkout.ts';
+import { type DirectoryEntry, listDirectory, pathsOf } from './list-directory.ts';
 import { namePaths, type SkippedPath } from './skipped-paths.ts';
 
 /** What an import makes of a directory. */
@@ -27,11 +27,11 @@ export function selectFiles(
 ): SelectedFiles {
   const listed = listDirectory(root, selection);
   const isIgnored = git ? readIgnored(root, listed) : () => false;
-  const ignored = pathsOf(listed, ['file', 'link']).filter(isIgnored);
+  const candidates = pathsOf(listed, ['file', 'link']);
   refuse(
-    ignored.filter((path) => !selection.isIncluded(path)),
+    selection.findUnnamed(candidates, isIgnored),
     'git ignores',
-    'Leave such files out with --exclude GLOB, or publish them with --include GLOB.',
+    'Leave such files out with --exclude GLOB, or publish them with an --include GLOB of their own.',
   );
   const entries = followLinks(root, listed, selection);
   refuse(
@@ -46,16 +46,22 @@ export function selectFiles(
     'Leave them out with --exclude GLOB. If a target lies in the directory, you can also select it.',
   );
   const paths = pathsOf(entries, ['file']);
-  return { paths, skipped: listSkipped(entries, paths), hasIgnored: ignored.length > 0 };
+  return { paths, skipped: listSkipped(entries, paths), hasIgnored: candidates.some(isIgnored) };
 }
 
-/** Returns the selected paths of these kinds. */
-function pathsOf(
-  entries: readonly DirectoryEntry[],
-  kinds: readonly DirectoryEntry['kind'][],
-): readonly string[] {
-  return entries.flatMap(({ path, kind, skipReason }) =>
-    skipReason === undefined && kinds.includes(kind) ? path : [],
+/**
+ * Refuses to prune the keys of files that the repository has, but this checkout lacks.
+ *
+ * @param pruned - the relative paths whose keys would be deleted
+ * @throws CommandFailure BAD_USAGE
+ */
+export function checkPruned(root: string, pruned: readonly string[]): void {
+  if (pruned.length === 0) return;
+  const absent = new Set(GitCheckout.find(root)?.listAbsent());
+  refuse(
+    pruned.filter((path) => [path, ...parentsOf(path)].some((each) => absent.has(each))),
+    '--prune would delete keys only because git has not checked out',
+    'Run `git submodule update --init`, widen the sparse checkout, or spare those keys with --exclude GLOB.',
   );
 }
 

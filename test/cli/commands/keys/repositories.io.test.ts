@@ -5,6 +5,7 @@ import {
   chmodSync,
   chownSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   readlinkSync,
@@ -58,6 +59,75 @@ test('a nested checkout has its own rules, and a pattern for all files does not 
   expect(await kvorum(IMPORT, join(repo, 'lib'))).toMatchObject(failure('git ignores "secret"'));
   expect(await kvorum(IMPORT, repo)).toMatchObject(failure('git ignores "lib/secret"'));
   expect(await kvorum(IMPORT, repo, '--exclude', 'secret')).toMatchObject({ status: 0 });
+});
+
+test('a glob that adds a dot directory does not name the ignored files beside its other files', async () => {
+  const { kvorum, stored } = await setUp();
+  const repo = checkoutOf({
+    '.gitignore': '*.key\n.built/\n',
+    '.built/a': '',
+    '.ci/a': '',
+    '.ci/tls/b.key': '',
+  });
+  for (const glob of ['.ci', '.ci/**', '.c*'])
+    expect(await kvorum(IMPORT, repo, '--include', glob)).toMatchObject(failure('ignores ".ci/tls/b.key"'));
+  await kvorum(IMPORT, repo, '--include', '.ci', '--exclude', '*.key');
+  expect(await kvorum(EXPORT, repo, '--include', '.ci', '--dry-run')).toMatchObject({
+    status: 0,
+    stdout: '',
+  });
+  await kvorum(IMPORT, repo, '--include', '.ci', '--include', '.ci/tls', '--include', '.built');
+  expect(Object.keys(await stored())).toEqual(['.built/a', '.ci/a', '.ci/tls/b.key']);
+});
+
+test('an --exclude that is relative to the working directory is refused instead of ignored', async () => {
+  const { client, endpoints, stored } = await setUp();
+  const cwd = directoryOf({ 'repo/a': '', 'repo/private/b': '' });
+  await client.kv.put('config/a', '');
+  const excluding = (line: string, glob: string) =>
+    run([...line.split(' '), 'repo', '--exclude', glob], { endpoints, cwd });
+  for (const line of [IMPORT, EXPORT]) {
+    for (const glob of ['repo/private', './repo/private/', join(cwd, 'repo/private')])
+      expect(await excluding(line, glob)).toMatchObject(failure('--exclude /private'));
+    expect(await excluding(line, 'repo/*/b')).toMatchObject(failure("--exclude '/*/b'"));
+    for (const glob of ['private', './/private', 'private/.'])
+      expect(await excluding(line, glob)).toMatchObject({ status: 0 });
+  }
+  expect([await stored(), existsSync(join(cwd, 'repo/private/b'))]).toEqual([{ a: '' }, true]);
+});
+
+test('--prune stops at the keys of files that git has not checked out', async () => {
+  const { kvorum, publish, stored } = await setUp();
+  const files = { a: '', 'lib/b': '', 'sparse/c': '' };
+  await publish(files);
+  const repo = checkoutOf({ a: '', 'sparse/c': '' });
+  git(repo, 'sparse-checkout', 'set', 'lib');
+  git(repo, 'update-index', '--add', '--cacheinfo', `160000,${git(repo, 'rev-parse', 'HEAD').trim()},lib`);
+  mkdirSync(join(repo, 'lib'));
+  expect(await kvorum(IMPORT, repo)).toMatchObject(failure('not checked out "lib/b", "sparse/c"'));
+  expect(await kvorum(IMPORT, repo, '--exclude', '{lib,sparse}')).toMatchObject({ status: 0 });
+  expect(await stored()).toEqual(files);
+  git(join(repo, 'lib'), 'init');
+  await kvorum(IMPORT, repo, '--exclude', 'sparse');
+  expect(Object.keys(await stored())).toEqual(['a', 'sparse/c']);
+});
+
+test('--prune spares the key of a file that is excluded behind a link', async () => {
+  const { kvorum, stored } = await setUp();
+  const tree = directoryOf({ 'real/a': '', 'real/b': '' });
+  symlinkSync('real', join(tree, 'link'));
+  await kvorum(IMPORT, tree);
+  expect((await kvorum(IMPORT, tree, '--exclude', 'real/b')).stderr).toContain('link/b, real/b');
+  expect(Object.keys(await stored())).toEqual(['link/a', 'link/b', 'real/a', 'real/b']);
+});
+
+test('an export removes only the directories that it empties, or that a key replaces', async () => {
+  const { kvorum, publish } = await setUp();
+  await publish({ file: '' });
+  const tree = directoryOf({ 'old/deep/a': '' });
+  for (const path of ['logs', 'file/inner']) mkdirSync(join(tree, path), { recursive: true });
+  await kvorum(EXPORT, tree);
+  expect(listing(tree)).toEqual(['file', 'logs']);
 });
 
 test('if git fails or is missing in a checkout, both commands stop and name --no-git', async () => {
