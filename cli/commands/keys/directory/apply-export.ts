@@ -1,6 +1,5 @@
 /** Makes the changes of an export. Whatever can be refused happens before the first of them. */
 
-import { randomUUID } from 'node:crypto';
 import { accessSync, constants, lstatSync, rmdirSync, rmSync, type Stats, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -8,6 +7,7 @@ import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { makeDirectory } from '../../../../src/lib/files/persist-file.ts';
+import { allocateDraft } from '../../../../src/lib/files/unique-draft.ts';
 import { move } from '../../../../src/lib/platform/files.ts';
 import { trySyncDirectory } from '../../../../src/lib/platform/sync-directory.ts';
 import { writeSteps } from '../../../connection/write-steps.ts';
@@ -40,8 +40,8 @@ export async function applyExport(root: string, { writes, deletions, emptied }: 
   makeDirectory(root);
   const drafts = writes.map((write) => {
     const target = join(root, write.path);
-    // An import skips the temporary file that an interruption leaves, since its name begins with a dot.
-    return { ...write, target, draft: join(nearestDirectory(dirname(target)), `.${randomUUID()}.draft`) };
+    // An import skips the draft that an interruption leaves, since its name begins with a dot. The next export deletes it.
+    return { ...write, target, draft: allocateDraft(join(nearestDirectory(dirname(target)), 'export')) };
   });
   try {
     const { error } = await writeSteps(drafts, WRITES_MAX, (each) => writeDraft(each.draft, each));

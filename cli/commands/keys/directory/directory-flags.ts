@@ -11,12 +11,13 @@ export interface DirectoryFlags {
   readonly prune?: boolean;
   readonly include?: readonly string[];
   readonly exclude?: readonly string[];
+  readonly skipCheck?: readonly string[];
   /** False with `--no-git`. */
   readonly git: boolean;
 }
 
 /** The flags that `addSelectionFlags` adds. */
-export const SELECTION_FLAGS: readonly string[] = ['--include', '--exclude', '--no-git'];
+export const SELECTION_FLAGS: readonly string[] = ['--include', '--exclude', '--skip-check', '--no-git'];
 
 /** Adds the flags that select files. */
 export function addSelectionFlags(command: Command): Command {
@@ -29,6 +30,11 @@ export function addSelectionFlags(command: Command): Command {
     .option(
       '--exclude <glob>',
       'for a directory: leave these files and their keys alone (repeatable)',
+      collect,
+    )
+    .option(
+      '--skip-check <glob>',
+      'for a directory: do not check the syntax of these files (repeatable)',
       collect,
     )
     .option('--no-git', 'for a directory: do not run git, so that ignored files count like all others');

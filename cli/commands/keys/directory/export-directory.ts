@@ -1,12 +1,18 @@
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { readKeySnapshot } from '../../../../src/client/mvcc/replace-keys.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
 import { printDryRun } from '../../../input/confirm.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
 import { printDone } from '../../../output/output.ts';
 import { applyExport, checkPaths } from './apply-export.ts';
 import { readDirectoryPrefix } from './directory-flags.ts';
+import { compileGlobs } from './file-selection.ts';
+import { findSyntaxError } from './find-syntax-error.ts';
 import { type ExportPlanFlags, planExport } from './plan-export.ts';
-import { noteSkipped } from './skipped-paths.ts';
+import { namePaths, noteSkipped } from './skipped-paths.ts';
 
 /** The flags of `kvorum export` that apply to a directory. */
 export interface ExportDirectoryFlags extends DataFlags, ExportPlanFlags {
@@ -24,6 +30,7 @@ export async function exportDirectory(
   const plan = planExport(directory, [...entries.values()], prefix, flags);
   const { keys, writes, deletions, skipped } = plan;
   checkPaths(directory, plan);
+  await checkDeletions(directory, deletions, flags, client.channel.frameBytesMax ?? Infinity);
   noteSkipped(flags, skipped);
   if (flags.dryRun === true) {
     const written = writes.map(
@@ -38,4 +45,28 @@ export async function exportDirectory(
     { directory, keys, pruned: deletions.length, revision, skipped },
     `${plural(keys, 'key')} written to ${directory}${deleted}`,
   );
+}
+
+/** Refuses to delete a file at which an import would stop, since it is then unlikely to have come from a key. */
+async function checkDeletions(
+  root: string,
+  deletions: readonly string[],
+  { skipCheck = [] }: ExportDirectoryFlags,
+  bytesMax: number,
+): Promise<void> {
+  const isUnchecked = compileGlobs(skipCheck, { dot: true });
+  const doubtful: string[] = [];
+  for (const path of deletions) {
+    const source = join(root, path);
+    if (statSync(source).size > bytesMax) doubtful.push(path);
+    else if (!isUnchecked(path) && (await findSyntaxError(path, readFileSync(source))) !== undefined)
+      doubtful.push(path);
+  }
+  if (doubtful.length > 0)
+    throw new CommandFailure(
+      'BAD_USAGE',
+      EXIT.badUsage,
+      `--prune would delete files that are too large to import, or do not parse: ${namePaths(doubtful)}; nothing was written`,
+      'Spare them with --exclude GLOB, or delete them. To prune templates, name them with --skip-check GLOB, as for import.',
+    );
 }

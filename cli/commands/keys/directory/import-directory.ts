@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { toBinary } from '../../../../src/client/bytes.ts';
@@ -12,7 +11,6 @@ import {
 } from '../../../../src/client/mvcc/replace-keys.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
-import { findJsonError, isJsonName } from '../../../../src/lib/config/find-json-error.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../../connection/run-change.ts';
@@ -30,6 +28,7 @@ import {
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
 import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
 import { compileGlobs, FileSelection, parentsOf } from './file-selection.ts';
+import { findSyntaxError } from './find-syntax-error.ts';
 import { GitCheckout } from './git-checkout.ts';
 import { checkPruned, selectFiles } from './select-files.ts';
 import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
@@ -37,7 +36,6 @@ import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
 /** The flags of `kvorum import` that apply to a directory. */
 export interface ImportDirectoryFlags extends DataFlags, ConfirmFlags, DirectoryFlags, MessageFlag {
   readonly ifRev?: number;
-  readonly skipCheck?: readonly string[];
 }
 
 /** A file to publish. */
@@ -138,11 +136,4 @@ async function readFiles(
     `nothing was imported. ${errors.join('\n')}`,
     'Correct these files. To publish a template, or JSON with comments, name it with --skip-check GLOB.',
   );
-}
-
-async function findSyntaxError(path: string, value: Buffer): Promise<string | undefined> {
-  if (!isJsonName(path) && !/\.ya?ml$/i.test(path)) return undefined;
-  if (!isUtf8(value)) return 'is not UTF-8';
-  if (isJsonName(path)) return findJsonError(value.toString());
-  return (await import('../../../../src/lib/config/find-yaml-error.ts')).findYamlError(value.toString());
 }

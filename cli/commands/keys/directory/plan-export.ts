@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readFileSync, type Stats, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, parse, resolve } from 'node:path';
 import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { ALLOWS_BACKSLASH_IN_NAMES } from '../../../../src/lib/platform/files.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
@@ -53,6 +53,9 @@ export function planExport(
   prefix: string,
   flags: ExportPlanFlags,
 ): ExportPlan {
+  // An unset variable turns "$DIR/" into the root.
+  if (flags.prune === true && resolve(root) === parse(resolve(root)).root)
+    throw badUsage('--prune never deletes from the root directory; nothing was written');
   const selection = new FileSelection(flags);
   const entries = existsSync(root) ? listDirectory(root, selection) : [];
   const existing: Existing = new Map(entries.map((entry) => [entry.path, entry]));

@@ -301,3 +301,14 @@ test.runIf(process.getuid?.() === 0)(
     ]);
   },
 );
+
+test('an export deletes no file at which an import would stop, unless a flag names it', async () => {
+  const { kvorum } = await setUp();
+  await kvorum(IMPORT, directoryOf({ a: '1' }));
+  const directory = directoryOf({ 'draft.json': '{', 'dump.sql': '' });
+  truncateSync(join(directory, 'dump.sql'), 50_000_000);
+  expect(await kvorum(EXPORT, directory)).toMatchObject(failure('"draft.json", "dump.sql"'));
+  expect(listing(directory)).toEqual(['draft.json', 'dump.sql']);
+  await kvorum(EXPORT, directory, '--exclude', 'dump.sql', '--skip-check', '*.json');
+  expect(listing(directory)).toEqual(['a', 'dump.sql']);
+});
