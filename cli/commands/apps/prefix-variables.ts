@@ -46,7 +46,9 @@ function valueOf(name: string, entry: KeyValue, ownNames: readonly string[]): st
     'BAD_USAGE',
     EXIT.badUsage,
     message,
-    'Change or delete the key, or choose another prefix.',
+    name.startsWith('/')
+      ? 'End the prefix with a slash.'
+      : 'Change or delete the key, or choose another prefix.',
   );
 }
 

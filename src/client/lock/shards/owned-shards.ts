@@ -1,6 +1,6 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { AbortScope } from '../../../lib/process/abort-scope.ts';
-import { performance } from '../../../lib/process/node-globals.ts';
+import { performance, setImmediate } from '../../../lib/process/node-globals.ts';
 import { onAbort } from '../../../lib/process/on-abort.ts';
 import { Backoff, sleep } from '../../../lib/process/retry.ts';
 import { toBinary } from '../../bytes.ts';
@@ -31,6 +31,8 @@ export interface ShardDuty {
   readonly work: (scope: ShardScope) => unknown;
   readonly stopMs: number;
   readonly report: (error: unknown, shard: number) => void;
+  /** Aborted when the client's channel closes. No lock can be released then, so no function is waited for. */
+  readonly closed: AbortSignal;
   /** The clock of an in-memory store, whose `advance` shortens the delays. */
   readonly clock: ScheduleClock | undefined;
 }
@@ -126,7 +128,7 @@ export class OwnedShards {
     while (isOwner()) {
       const startMs = performance.now();
       const outcome = await this.#call(shard, lock, owning);
-      if (outcome === 'abandoned') {
+      if (outcome === 'abandoned' && !this.#duty.closed.aborted) {
         const message = `the function has not ended ${this.#duty.stopMs} ms after its signal aborted, so the shard moves on`;
         this.#duty.report(
           new StoreError('TIMEOUT', message, { advice: 'Stop when `signal` aborts.' }),
@@ -146,14 +148,17 @@ export class OwnedShards {
     owning: AbortSignal,
   ): Promise<PromiseSettledResult<unknown> | 'abandoned'> {
     using call = new AbortScope(owning);
-    using grace = new AbortScope();
+    using grace = new AbortScope(this.#duty.closed);
     const abandoned = Promise.withResolvers<'abandoned'>();
-    onAbort(call.signal, () => {
-      if (grace.signal.aborted) return;
-      void this.#sleep(this.#duty.stopMs, grace.signal).then(() => abandoned.resolve('abandoned'));
-    });
+    const abandon = async (): Promise<void> => {
+      await this.#sleep(this.#duty.stopMs, grace.signal);
+      // If time has jumped, as after a pause, the function has not yet had a turn in which to see its signal.
+      setImmediate(() => abandoned.resolve('abandoned'));
+    };
+    const unlisten = onAbort(call.signal, () => void abandon());
     const called = Promise.try(this.#duty.work, { shard, fence, token, signal: call.signal });
-    return await Promise.race([Promise.allSettled([called]).then(([outcome]) => outcome), abandoned.promise]);
+    const ended = Promise.allSettled([called]).then(([outcome]) => outcome);
+    return await Promise.race([ended, abandoned.promise]).finally(unlisten);
   }
 
   async #sleep(delayMs: number, signal: AbortSignal): Promise<void> {

@@ -118,7 +118,8 @@ export class Shards {
     checkWork(work, 'shards.run(async ({ shard, fence, signal }) => …)');
     options = readOptions(arguments, { call: 'run()', at: 1, known: SHARD_OPTIONS });
     const { service, signal, signals = true } = options;
-    const duty = this.#dutyOf(work, options);
+    const closed = new AbortController();
+    const duty = { ...this.#dutyOf(work, options), closed: closed.signal };
     if (signal?.aborted === true) return;
     const stop = new AbortController();
     // The member outlives the request that may have started it, so it leaves that request's trace and deadline.
@@ -136,7 +137,8 @@ export class Shards {
     const { channel } = this.#host;
     const cleanups = [
       channel.hold?.(),
-      channel.onClose(() => stop.abort()),
+      channel.onClose(() => closed.abort()),
+      onAbort(closed.signal, () => stop.abort()),
       signal && onAbort(signal, () => stop.abort()),
       signals ? stopOnSignals(() => leave().then(() => channel.unref())) : undefined,
     ];
@@ -191,7 +193,7 @@ export class Shards {
   }
 
   /** @throws StoreError BAD_REQUEST */
-  #dutyOf(work: ShardDuty['work'], options: ShardOptions): ShardDuty {
+  #dutyOf(work: ShardDuty['work'], options: ShardOptions): Omit<ShardDuty, 'closed'> {
     const { service, stopMs = STOP_MS, onError = (error, { shard }) => this.#warn(error, shard) } = options;
     if (service !== undefined && !(isObject(service) && ('onDrain' in service || 'ended' in service)))
       throw wrongArgument(

@@ -250,3 +250,15 @@ test('the shard of a key is fixed by its SHA-256, and wrong arguments are refuse
       code: 'BAD_REQUEST',
     });
 });
+
+test('a function that ends on its signal is never late, and a crashed member reports nothing', async () => {
+  const store = newStore();
+  const leaving = await start(store, 'a');
+  const crashing = await start(store, 'b', { work: () => new Promise(() => undefined) });
+  leaving.stop.abort();
+  crashing.client.crash();
+  store.advance(TTL_MS);
+  await store.settled();
+  expect([leaving.state.end, crashing.state.end]).toEqual(['left', 'left']);
+  expect([leaving.errors, crashing.errors]).toEqual([[], []]);
+});
