@@ -9,9 +9,8 @@ import { SeededRandom } from '../../lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../lib/codec/sha256-digest.ts';
 import { builtInMachines } from '../built-in-machines.ts';
-import { nodeConfig } from '../config.ts';
+import { nodeConfig, replicaConfig } from '../config.ts';
 import { forceNewCluster } from '../disk/force-new-cluster.ts';
-import { replicaConfig } from '../replica-config.ts';
 import type { BackupHeader, BackupRecord } from './backup-file.ts';
 import { NewCluster } from './new-cluster.ts';
 
