@@ -4,7 +4,7 @@ import { assert } from '../../../../lib/base/assert.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
-import { withBoundedWriteOff, withPaymentDeadline, withRefundDue } from './money.ts';
+import { withBoundedWriteOff, withPaymentDeadline, withRefundDue, withRefunded } from './money.ts';
 import { applyOrderChange, type OrderChange } from './order-change.ts';
 import { findLine, reserve } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
@@ -23,7 +23,19 @@ export function applyMoneyChange(
   const isPaid = after.state === 'paid' && before?.state !== 'paid';
   const stock = isPaid && before?.state === 'cancelled' ? reserve(records, linesOf(after), at) : returned;
   assert(!isRefused(stock), 'the stock of a revived order is available');
-  return applyOrderChange(records, isPaid ? 'order-paid' : 'order-updated', { before, after, stock }, at);
+  const kind = isPaid || isPaidAgain({ before, after }, at) ? 'order-paid' : 'order-updated';
+  return applyOrderChange(records, kind, { before, after, stock }, at);
+}
+
+/** Whether a paid order is no longer fully refunded. `confirm` has refused it until now, so it needs a new job to ship. */
+function isPaidAgain({ before, after }: OrderChange, at: At): boolean {
+  return (
+    before !== undefined &&
+    after.state === 'paid' &&
+    withRefunded(before).refunded === 'fully' &&
+    withRefunded(after).refunded !== 'fully' &&
+    at.clusterVersion >= SINCE.refundedOrders
+  );
 }
 
 /** Returns an expired order as it was before its expiry, without a deadline. */

@@ -22,3 +22,31 @@ test.for([
     expect(shop.reason({ kind: 'confirm-order', orderId, ...force })).toBe(outcome);
   },
 );
+
+const DISPUTE = { kind: 'refund-order', reference: 'dp_1', amountMinor: 100, dispute: true } as const;
+const WON = { ...DISPUTE, failed: true } as const;
+const CAPTURE = { kind: 'record-payment', provider: 'bank', amountMinor: 100, state: 'captured' } as const;
+
+test.for([
+  { what: 'a won dispute', version: SINCE.refundedOrders, report: WON, event: 'order-paid' },
+  {
+    what: 'a further capture',
+    version: SINCE.refundedOrders,
+    report: { ...CAPTURE, reference: 'second' },
+    event: 'order-paid',
+  },
+  { what: 'a lost dispute', version: SINCE.refundedOrders, report: DISPUTE, event: 'order-updated' },
+  { what: 'a won dispute', version: SINCE.refundedOrders - 1, report: WON, event: 'order-updated' },
+])('at version $version, $what of a fully refunded order emits $event', ({ version, report, event }) => {
+  const shop = new ShopStore(version);
+  const { orderId } = shop.order({
+    kind: 'create-order',
+    userId: shop.register('ada'),
+    productId: shop.add('mug', 1),
+    quantity: 1,
+  });
+  shop.do({ ...CAPTURE, orderId, reference: 'first' });
+  const { modRevision = 0 } = shop.order({ ...DISPUTE, orderId, pending: true });
+  shop.do({ ...report, orderId });
+  expect(shop.eventsAfter(modRevision)).toEqual([`${event} order/${orderId}`]);
+});
