@@ -1,6 +1,8 @@
 import { versionNeeded } from '../../core/machine/framework/requests.ts';
 import { BUILT_IN_REQUESTS } from '../../core/machine/root/built-in-requests.ts';
+import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { isDryRun } from '../../core/machine/root/versions/machines-requests.ts';
+import { KV } from '../../core/machine/store/keys/kv-types.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { FIRST_VERSION } from '../../lib/base/version.ts';
 import type { ErrorFrame } from '../../wire/client-frames.ts';
@@ -29,5 +31,15 @@ function protocolNeeded({ machine, body }: Pick<Call, 'machine' | 'body'>): numb
 /** The request has not been validated. */
 function requestVersion({ machine, body }: { readonly machine?: unknown; readonly body?: unknown }): number {
   const requests = BUILT_IN_REQUESTS.get(machine as string);
-  return requests !== undefined && isObject(body) ? versionNeeded(requests, body) : FIRST_VERSION;
+  if (requests === undefined || !isObject(body)) return FIRST_VERSION;
+  const operations = machine === TXN ? [body['success'], body['failure']].flat().filter(isObject) : [];
+  return operations.reduce(
+    (needed, operation) => Math.max(needed, operationVersion(operation)),
+    versionNeeded(requests, body),
+  );
+}
+
+function operationVersion(operation: { readonly kind?: unknown; readonly machine?: unknown }): number {
+  if (operation.kind === 'command') return requestVersion(operation);
+  return requestVersion({ machine: operation.kind === 'txn' ? TXN : KV, body: operation });
 }
