@@ -43,7 +43,7 @@ export interface ClientLimits {
   /**
    * Base of the target for in-flight requests from all clients: target = this + requests completed in 10 ms. Distance adds
    * the requests completed in two round trips to a majority, and at least this value per 10 ms of round trip. Above the
-   * target, the node asks its clients to keep fewer requests in flight. Eight batched puts without options count as one request.
+   * target, the node asks its clients to keep fewer requests in flight. 32 batched puts without options count as one request.
    */
   readonly requestsAtOnce: number;
   /** Target for the approximate total size of in-flight requests, in bytes. */

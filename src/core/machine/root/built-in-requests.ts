@@ -75,10 +75,10 @@ export function commandCount({ machine, body }: Request): number {
 }
 
 /** Returns the approximate work for a parsed command, in single commands. Only the packed puts of a batch count as less. */
-export function commandCost({ machine, body }: Request): number {
+export function commandCost({ machine, body }: Request, putsPerCommand: number = PUTS_PER_COMMAND): number {
   if (!isBatch(machine, body)) return 1;
   const others = body.others.length;
-  return others + Math.ceil((body.count - others) / PUTS_PER_COMMAND);
+  return others + Math.ceil((body.count - others) / putsPerCommand);
 }
 
 /** Returns whether a request counts towards its user's quotas. */
