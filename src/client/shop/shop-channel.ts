@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { withRefunded } from '../../core/machine/features/shop/money.ts';
+import { meta as metaField } from '../../core/machine/features/shop/shop-fields.ts';
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type {
   Conditional,
@@ -12,7 +13,9 @@ import type {
   ShopQueryRequest,
   ShopResult,
 } from '../../core/machine/features/shop/shop-types.ts';
+import { Fields, parse } from '../../core/machine/framework/parse.ts';
 import type { OfKind } from '../../core/machine/framework/requests.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import type { Rules } from '../../lib/base/read-fields.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
@@ -79,6 +82,7 @@ export function toShopCommand(
   options: Repeatable & Conditional & OnBehalf,
 ): ShopCommand {
   const { idempotencyKey, caller, ifRevisions, actor } = options;
+  if ('meta' in command && command.meta !== undefined) checkMeta(command.meta);
   // The cast is safe, since the store fills in defaults for the omitted fields.
   return {
     ...copyRequest(command),
@@ -87,6 +91,14 @@ export function toShopCommand(
     ...(actor !== undefined && { actor }),
     ...(ifRevisions !== undefined && conditionOf(command, ifRevisions)),
   } as ShopCommand;
+}
+
+/** Applies the node's rule before the codec does its work, which would change some values and fail on others. */
+function checkMeta(meta: unknown): void {
+  const parsed = parse(() => metaField.read(new Fields('command', { meta }), 'meta'));
+  if (parsed.kind === 'parsed') return;
+  const advice = 'Store only small JSON values in meta, and the rest in a collection.';
+  throw new StoreError(parsed.code, parsed.message, { advice });
 }
 
 /** Adds to each order of a result the fields that the store does not keep. */

@@ -66,3 +66,20 @@ test('concurrent calls of cartOf get one cart, at current prices, until it is ch
   expect(await cartOf()).toMatchObject({ orderId });
   expect(await orders.cartOf(999)).toMatchObject({ reason: 'unknown-user' });
 });
+
+test.for([
+  [{ at: new Date(0) }, 'meta.at must be a JSON value'],
+  [{ list: [/a/] }, 'meta.list[0] must be a JSON value'],
+  [{ text: '\ud800' }, 'half a character'],
+  [JSON.parse('{"__proto__":1}'), 'no field __proto__'],
+  [{ text: 'x'.repeat(5_000) }, 'bytes of at most 4096'],
+] as const)('meta %# is refused before the codec can change it', async ([meta, message]) => {
+  await using store = memoryStore();
+  const { userId } = await openShop(store);
+  const { orders } = store.shop;
+  expect(() => orders.op.openCart(userId, [LINE], { meta })).toThrow(message);
+  await expect(orders.openCart(userId, [LINE], { meta })).rejects.toMatchObject({
+    message: expect.stringContaining(message),
+    advice: expect.stringContaining('in a collection'),
+  });
+});
