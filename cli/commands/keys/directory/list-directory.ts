@@ -23,7 +23,8 @@ export function listDirectory(root: string, selection: FileSelection): readonly 
     const children = readdirSync(join(root, within), { withFileTypes: true });
     for (const child of children.toSorted((one, other) => (one.name < other.name ? -1 : 1))) {
       const path = within + child.name;
-      const [kind, skipReason] = [kindOf(child), selection.skipReason(path)];
+      const kind = kindOf(child);
+      const skipReason = selection.skipReason(path);
       entries.push({ path, kind, skipReason });
       const maySelect = skipReason === undefined || (skipReason === 'dot' && selection.hasIncludes);
       if (kind === 'directory' && maySelect) visit(`${path}/`);

@@ -61,7 +61,8 @@ function historyOptions({ call }: CliContext, flags: LogFlags): HistoryOptions {
 async function printKeyLog(cli: CliContext, key: string, flags: LogFlags): Promise<void> {
   const oldestRevision = await cli.client.past.oldestRevision(key, { ...cli.call, ...readOptions(flags) });
   const changeAuthors = new ChangeAuthors(cli, key, oldestRevision);
-  const [json, table] = [new PagedJson('changes'), new PagedTable()];
+  const json = new PagedJson('changes');
+  const table = new PagedTable();
   let end = 'history' as LogEnd;
   let isEmpty = true;
   const selected = selectChanges(cli, key, flags, (reason) => (end = reason));
@@ -162,7 +163,8 @@ function valueLines(value: Uint8Array): readonly string[] {
 async function printPrefixLog(cli: CliContext, prefix: string, flags: LogFlags): Promise<void> {
   const { limit = Infinity, since = 0 } = flags;
   const floor = await cli.client.past.keptFloor(prefix, { ...cli.call, ...readOptions(flags) });
-  const [json, table] = [new PagedJson('revisions'), new PagedTable()];
+  const json = new PagedJson('revisions');
+  const table = new PagedTable();
   let count = 0;
   let isWhole = true as boolean;
   async function* selectRevisions(): AsyncGenerator<KvRevision, void, undefined> {

@@ -21,7 +21,7 @@ export interface InstanceRow {
   readonly facts: readonly string[];
 }
 
-/** The shards of one name that one member owns, or that nobody owns. */
+/** The shards of one name that one member owns, or that have no owner. */
 export interface ShardRow {
   readonly name: string;
   readonly owner: string;

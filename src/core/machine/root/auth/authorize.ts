@@ -83,7 +83,8 @@ export function explainDenial(
 ): string {
   if (user === ANONYMOUS) return rewordStored(describeDenial(user, missing));
   const all = [missing, ...further];
-  const [actions, flags] = [all.map(describeAction).join(', '), all.map(describeFlag).join(' ')];
+  const actions = all.map(describeAction).join(', ');
+  const flags = all.map(describeFlag).join(' ');
   return `${user} ${MAY_NOT} ${actions}: ask an administrator for a role with ${flags}`;
 }
 
