@@ -4,7 +4,7 @@
  */
 
 import type { webcrypto } from 'node:crypto';
-import type { Decrypter, Identity, Stanza } from 'age-encryption';
+import type { Decrypter, Identity, Recipient, Stanza } from 'age-encryption';
 import { StoreError } from '../../lib/base/errors.ts';
 import { OperationError } from '../../lib/base/operation-error.ts';
 
@@ -59,15 +59,21 @@ export async function encryptStream(
 ): Promise<EncryptedStream> {
   if (recipients.length === 0) return { bytes: plain, identities: [] };
   const age = await import('age-encryption');
-  const encrypter = new age.Encrypter();
-  for (const recipient of recipients) encrypter.addRecipient(recipient);
+  const parser = new age.Encrypter();
+  for (const recipient of recipients) parser.addRecipient(recipient);
+  // The library exports no parser of public keys, so its version is pinned.
+  const parsed = (parser as unknown as { readonly recipients: readonly Recipient[] }).recipients;
   const identities: Identity[] = [];
-  // This extra recipient adds only the stamp to the file. It captures the file's random key, with which the writer can
-  // decrypt and verify what it has stored.
+  const encrypter = new age.Encrypter();
+  // One recipient writes all stanzas. The library would take a separate one for the stamp as post-quantum, and refuse it
+  // beside a classic key. It also captures the file's random key, with which the writer can verify what it has stored.
   encrypter.addRecipient({
-    wrapFileKey: (fileKey) => {
+    wrapFileKey: async (fileKey) => {
       identities.push({ unwrapFileKey: () => fileKey });
-      return stamp === undefined ? [] : [new age.Stanza([STAMP_STANZA, stamp], new Uint8Array())];
+      const stanzas = (await Promise.all(parsed.map(async (each) => each.wrapFileKey(fileKey)))).flat();
+      return stamp === undefined
+        ? stanzas
+        : [...stanzas, new age.Stanza([STAMP_STANZA, stamp], new Uint8Array())];
     },
   });
   return { bytes: await encrypter.encrypt(toWebStream(plain[Symbol.asyncIterator]())), identities };

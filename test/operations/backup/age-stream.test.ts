@@ -3,15 +3,26 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextRound } from 'node:timers/promises';
-import { armor, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
+import {
+  armor,
+  Encrypter,
+  generateHybridIdentity,
+  generateX25519Identity,
+  identityToRecipient,
+} from 'age-encryption';
 import { expect, test } from 'vitest';
 import { identitiesOf, recipientsOf } from '../../../cli/commands/clusters/backup/key-flags.ts';
-import { decryptStream, encryptStream, type Identities } from '../../../src/operations/backup/age-stream.ts';
+import {
+  decryptStream,
+  encryptStream,
+  type Identities,
+  readStamp,
+} from '../../../src/operations/backup/age-stream.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** Size of a chunk of plaintext in the age format, and of its authentication tag. */
 const [CHUNK, TAG] = [65_536, 16];
-const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
+const [KEY, OTHER_KEY] = [await generateX25519Identity(), await generateX25519Identity()];
 const [PUBLIC, OTHER_PUBLIC] = [await identityToRecipient(KEY), await identityToRecipient(OTHER_KEY)];
 
 async function* inChunks(bytes: Uint8Array, size = 10_000): AsyncGenerator<Uint8Array> {
@@ -34,6 +45,16 @@ test.each([0, 1, CHUNK, CHUNK + 1])('each recipient and the writer can decrypt %
   for (const keys of [[KEY], [OTHER_KEY], identities])
     expect((await decrypt(stored, keys)).equals(plain)).toBe(true);
   await expect(decrypt(await encrypt(plain), identities)).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
+});
+
+test('a stamped file can have a post-quantum recipient, a classic one, or both', async () => {
+  const hybrid = await generateHybridIdentity();
+  for (const keys of [[hybrid], [KEY], [hybrid, KEY]]) {
+    const recipients = await Promise.all(keys.map(identityToRecipient));
+    const stored = await buffer((await encryptStream(inChunks(Buffer.from('a')), recipients, 'b')).bytes);
+    expect(readStamp(stored)).toBe('b');
+    for (const key of keys) expect(String(await decrypt(stored, [key]))).toBe('a');
+  }
 });
 
 test.each([

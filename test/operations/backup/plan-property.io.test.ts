@@ -5,7 +5,7 @@
 
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
@@ -32,7 +32,7 @@ interface Moment extends RecoveryTarget {
 
 const KEYS = await Promise.all(
   [1, 2].map(async () => {
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     return { identities: [identity], recipients: [await identityToRecipient(identity)] };
   }),
 ).then((pairs) => [{ identities: [], recipients: [] }, ...pairs]);

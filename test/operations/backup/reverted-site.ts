@@ -1,6 +1,6 @@
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { isRolledBack } from '../../../src/core/machine/features/backup/backup-requests.ts';
@@ -69,7 +69,7 @@ export class RevertedSite implements AsyncDisposable {
     isBlind = false,
   }: SiteOptions = {}): Promise<RevertedSite> {
     const site = new RevertedSite(await Disks.create(size), isBlind);
-    if (isEncrypted) site.#identities.push(await generateIdentity());
+    if (isEncrypted) site.#identities.push(await generateX25519Identity());
     for (const identity of site.#identities) site.#recipients.push(await identityToRecipient(identity));
     await site.#startNodes();
     site.ship();

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { connect } from '../../../src/client/client.ts';
@@ -57,7 +57,7 @@ async function fill(): Promise<void> {
   );
   await using client = connect(address, { timeoutMs: 60_000 });
   await client.kv.put('first', '');
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const recipients = [await identityToRecipient(identity)];
   const store = async (name: string, bytes: Uint8Array): Promise<void> =>
     writeFileSync(

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { Etcd3 } from 'etcd3';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { freePorts } from '../../support/free-ports.ts';
@@ -107,7 +107,7 @@ export async function readWithDependencies(project: string, endpoints: string): 
       .get('key')
       .string()
       .finally(() => client.close());
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     writeFileSync(join(project, 'backup.key'), identity);
     await kvorum(`backup save keys.age --recipient ${await identityToRecipient(identity)}`);
     await kvorum('delete key');

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Ended, run, start } from '../../cli/run-cli.ts';
 import { openCluster } from '../../operations/backup/scheduler-fixture.ts';
@@ -81,7 +81,7 @@ async function openS3() {
 
 test('continuous backup outlasts an outage, and the bucket alone lists, drills, undoes and restores', async () => {
   const { s3, client, node, stored, options, backup } = await openS3();
-  const key = await generateIdentity();
+  const key = await generateX25519Identity();
   writeFileSync(join(options.cwd, 'key'), key);
   const running = start(
     ['backup', 'run', '--continuous', '--to', `${TO}/`, '--recipient', await identityToRecipient(key)],

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { ROOT } from '../../manual/pages.ts';
@@ -78,7 +78,7 @@ test("`install.sh` accepts and keeps the operator's files in /etc/kvorum", () =>
 });
 
 test('`install.sh` checks and installs the files that the configuration names', async () => {
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const output = runOnHost(`${INIT}
     ${ADD_ADDRESS}; sed -i 's|^backups:|&\\n  recipients-file: age/my keys.txt|' kvorum.yaml
     sh install.sh || echo "status $?"

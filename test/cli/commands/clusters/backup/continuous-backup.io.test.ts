@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { DrillCluster } from '../../../../../cluster/drill-cluster.ts';
 import { programPath } from '../../../../../cluster/spawn-process.ts';
@@ -103,7 +103,7 @@ test('a restore to the middle of a backfill completes the index, and no command 
 test('encrypted segments that a command has stored restore a time, a prefix and a drill', async () => {
   const { cluster, client } = await openCluster(1);
   const [directory, keyFile] = [temporaryDirectory(), join(temporaryDirectory(), 'key')];
-  const key = await generateIdentity();
+  const key = await generateX25519Identity();
   writeFileSync(keyFile, key);
   const command = new UserCommand('--pipe', `sh -c 'cat > ${directory}/$KVORUM_BACKUP_FILE'`, process.env);
   const shipping = new Shipping(client, new PipeTarget(command, [await identityToRecipient(key)]));

@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { findNewestInDirectory } from '../../../../../src/operations/backup/find-backup.ts';
 import { listDestination } from '../../../../../src/operations/backup/list-destination.ts';
@@ -18,7 +18,7 @@ import {
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { type Ended, run } from '../../../run-cli.ts';
 
-const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
+const [KEY, OTHER_KEY] = [await generateX25519Identity(), await generateX25519Identity()];
 const PUBLIC = await identityToRecipient(KEY);
 const SECRET = 'ann@example.org';
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { connect } from '../../../../../src/client/client.ts';
 import { BackupsClient } from '../../../../../src/operations/backup/backups-client.ts';
@@ -37,7 +37,7 @@ test('a reload encrypts to new recipients, and a clean stop ships the last write
   const backups = { to, continuous: true, 'recipients-file': 'recipients.txt' };
   writeFileSync(join(cwd, 'kvorum.yaml'), JSON.stringify({ hosts: [address], dir: 'data', backups }));
   const rotate = async (): Promise<void> => {
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     writeFileSync(join(cwd, 'key'), identity, { mode: 0o600 });
     writeFileSync(join(cwd, 'recipients.txt'), await identityToRecipient(identity));
   };
