@@ -2,7 +2,7 @@ import { versionNeeded } from '../../core/machine/framework/requests.ts';
 import { BUILT_IN_REQUESTS } from '../../core/machine/root/built-in-requests.ts';
 import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
 import { isDryRun } from '../../core/machine/root/versions/machines-requests.ts';
-import { KV } from '../../core/machine/store/keys/kv-types.ts';
+import { KV_REQUESTS } from '../../core/machine/store/kv/kv-requests.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { FIRST_VERSION } from '../../lib/base/version.ts';
 import type { ErrorFrame } from '../../wire/client-frames.ts';
@@ -41,5 +41,5 @@ function requestVersion({ machine, body }: { readonly machine?: unknown; readonl
 
 function operationVersion(operation: { readonly kind?: unknown; readonly machine?: unknown }): number {
   if (operation.kind === 'command') return requestVersion(operation);
-  return requestVersion({ machine: operation.kind === 'txn' ? TXN : KV, body: operation });
+  return requestVersion({ machine: operation.kind === 'txn' ? TXN : KV_REQUESTS.name, body: operation });
 }

@@ -48,6 +48,8 @@ const KEYS: readonly Row[] = [
   ['delete b missing', 'NOT_FOUND'],
   ['delete --prefix missing/', 'NOT_FOUND'],
   ['delete a', OK],
+  ['export exported/ --prefix full/ --prune', 'NOT_FOUND'],
+  ['export exported/ --prefix files/', OK],
   ['import over-quota.jsonl', 'NO_SPACE'],
   ['import leased.jsonl', OK],
   ['txn over-quota.txn', 'NO_SPACE'],
@@ -233,7 +235,7 @@ test('dry runs agree with the commands on keys', async () => {
     'consul.json': JSON.stringify(['e', 'f'].map((key) => ({ key, flags: 3, value: 'dg==' }))),
   });
   const { kv, quotas, leases } = setting.client;
-  for (const key of ['first', 'a', 'b']) await kv.put(key, 'v');
+  for (const key of ['first', 'a', 'b', 'files/a']) await kv.put(key, 'v');
   await quotas.set('full/', { keysMax: 2 });
   const lease = toLeaseId((await leases.grant({ ttlMs: 600_000 })).id);
   for (const name of ['held', 'elected'])
@@ -434,7 +436,7 @@ async function compare(
     const before = await state();
     const dry = await run([...args, '--dry-run'], setting);
     expect([line, await state()]).toEqual([line, before]);
-    const real = await run(args[0] === 'migrate' ? args : [...args, '--yes'], setting);
+    const real = await run(/^(?:migrate|export) /.test(line) ? args : [...args, '--yes'], setting);
     const output = `${line}\ndry run: ${dry.stderr}\nreal: ${real.stderr}`;
     expect.soft([codeOf(dry), codeOf(real), dry.status], output).toEqual([code, code, real.status]);
     expect.soft(dry.stderr, output).not.toContain('could not check');

@@ -49,7 +49,8 @@ export const CONSTANT_REQUESTS: Readonly<Record<string, string>> = {
   'sessions query': 'count',
   'shop command': `register-user update-user start-session renew-session end-session end-sessions issue-reset
     reset-password update-product delete-product set-currency create-order pay-order confirm-order cancel-order open-cart
-    set-line checkout change-address confirm-receipt record-payment refund-order settle-refund write-off`,
+    set-line checkout change-address confirm-receipt record-payment refund-order settle-refund write-off
+    ensure-cart set-order-meta subscribe unsubscribe`,
   'shop query': `read-settings read-restore read-user find-user login read-session list-sessions read-product
-    find-product read-order`,
+    find-product read-order list-subscriptions`,
 };

@@ -37,12 +37,14 @@ export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
     const { page, line, text, file } = block;
     const serves = /createServer\(|: RequestListener/.test(text);
     const works = /^client.*\.work\(/m.test(text);
+    const onlyExports = /^export function \w+\(client\b/m.test(text) && !text.includes('connect(');
     return {
       ...block,
       name: `${page}:${line}${file === undefined ? '' : ` (${file})`}`,
       kind: serves ? 'serves' : works ? 'works' : /^for await .*\.watch\(/m.test(text) ? 'watches' : 'stops',
       // A client that makes no call does not connect.
-      needsStore: serves || works || (/\bclient[.;]|\bconnect\(/.test(text) && /\bawait\b/.test(text)),
+      needsStore:
+        serves || works || (!onlyExports && /\bclient[.;]|\bconnect\(/.test(text) && /\bawait\b/.test(text)),
       output: Array.from(text.matchAll(/^console\.log\(.*\); \/\/ (.+)$/gm), ([, shown = '']) => shown),
     };
   });

@@ -1,5 +1,6 @@
 /** Each push tests every area of the maturity page on real processes. The areas that no other file covers are here. */
 
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { betterAuth } from 'better-auth';
@@ -42,6 +43,7 @@ const AREAS = {
     'Frameworks',
     'Values on disk',
     'Erasure',
+    'Shards',
     'Point-in-time restore',
     'Payments and refunds',
     'Spares and the replacement of nodes',
@@ -156,6 +158,21 @@ test('a workflow signs a user up, whom SQL then finds', async () => {
   );
   await signUp.result(await signUp.start({}));
   expect(await kvorum('sql', 'SELECT email FROM "auth.user"')).toContain(body.email);
+});
+
+test('the shards of a member that leaves move to another', async () => {
+  const { address, client } = await startCluster(temporaryDirectory());
+  const leaving = clientOf([address], { timeoutMs: 60_000 });
+  const serve = (member: typeof client, id: string): Promise<void> =>
+    member.locks.shards('tenants', 2).run(({ signal }) => once(signal, 'abort'), { id });
+  const owners = async (): Promise<string> =>
+    String((await client.locks.shards('tenants', 2).owners()).map(({ id }) => id).toSorted());
+  const runs = [serve(client, 'a'), serve(leaving, 'b')];
+  await until('even shares', async () => (await owners()) === 'a,b');
+  await leaving.close();
+  await until('the takeover', async () => (await owners()) === 'a,a');
+  await client.close();
+  expect(await Promise.all(runs)).toEqual([undefined, undefined]);
 });
 
 test('a migration changes a document once', async () => {
