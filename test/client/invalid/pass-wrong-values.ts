@@ -142,7 +142,8 @@ async function findSlots(client: Client, entry: string, method: string): Promise
     if (method === entry) parameters.push({});
     for (const [position, parameter] of parameters.entries()) {
       const isPlain = method === entry && isObject(parameter) && parameter.constructor === Object;
-      const read = new Set(isPlain ? CHANNEL_OPTIONS : []);
+      const isJob = isPlain && 'input' in parameter && 'attempts' in parameter;
+      const read = new Set(isPlain && !isJob ? CHANNEL_OPTIONS : []);
       fields.push(read);
       if (!isPlain) continue;
       parameters[position] = new Proxy(parameter, {

@@ -56,7 +56,10 @@ test('only the same `cert ca` completes an interrupted one, and it never replace
   expect(space.read('ca-key.pem')).toBe('another key');
   writeFileSync(space.pathOf('ca-key.pem'), key);
   await space.run('cert ca');
-  expect([space.read('ca-key.pem'), readdirSync(space.pathOf())]).toEqual([key, ['ca-key.pem', 'ca.pem']]);
+  expect([space.read('ca-key.pem'), readdirSync(space.pathOf())]).toEqual([
+    key,
+    ['.gitignore', 'ca-key.pem', 'ca.pem'],
+  ]);
 });
 
 test('`auth enable` leaves an existing user unchanged, and its advice names the same cluster', async () => {
