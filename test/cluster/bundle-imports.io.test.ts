@@ -22,7 +22,7 @@ test("the log's thread loads no other file of the package, and only code for sto
   expect(modules.filter((path) => !/^src\/(lib|node\/storage\/log)\//.test(path!))).toEqual([]);
 });
 
-test('each dependency has a caret range and is loaded, or is pinned to the bundled version', () => {
+test('each dependency has a caret range and is loaded, or is pinned to the version that is tested', () => {
   const { components }: { components: Record<string, string>[] } = JSON.parse(read('sbom.cdx.json'));
   const scripts = readdirSync(PACKAGE).filter((name) => name.endsWith('.js'));
   const loaded = new Set(scripts.flatMap((name) => loadedBy(read(name))));
@@ -30,7 +30,11 @@ test('each dependency has a caret range and is loaded, or is pinned to the bundl
     ([name, range]) => !loaded.has(name) || range[0] !== '^',
   );
   const bundled = components.filter(({ name }) => ['commander', 'msgpackr', 'ws'].includes(name!));
-  expect(pinned).toEqual(bundled.map(({ name, version }) => [name, version]));
+  // `encryptStream` reads a private field of the encryption library.
+  expect(pinned).toEqual([
+    ['age-encryption', '0.4.0'],
+    ...bundled.map(({ name, version }) => [name, version]),
+  ]);
 });
 
 test('the encryption library is loaded only on demand', () => {

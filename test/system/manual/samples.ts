@@ -44,7 +44,9 @@ export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
       kind: serves ? 'serves' : works ? 'works' : /^for await .*\.watch\(/m.test(text) ? 'watches' : 'stops',
       // A client that makes no call does not connect.
       needsStore:
-        serves || works || (!onlyExports && /\bclient[.;]|\bconnect\(/.test(text) && /\bawait\b/.test(text)),
+        serves ||
+        works ||
+        (!onlyExports && /\bclient[.;]|(?<!store\.)\bconnect\(/.test(text) && /\bawait\b/.test(text)),
       output: Array.from(text.matchAll(/^console\.log\(.*\); \/\/ (.+)$/gm), ([, shown = '']) => shown),
     };
   });
