@@ -1,7 +1,8 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
-import { type PlainObject, isPlain } from '../../../../src/client/collection/plain-objects.ts';
+import type { PlainObject } from '../../../../src/client/collection/plain-objects.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
+import { isPlain } from '../../../../src/lib/base/is-object.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';

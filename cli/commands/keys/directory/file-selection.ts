@@ -101,6 +101,11 @@ export function parentsOf(path: string): readonly string[] {
   return Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
 }
 
+/** Returns a relative path, and the directories that contain it. */
+export function withParents(path: string): readonly string[] {
+  return [path, ...parentsOf(path)];
+}
+
 function dotParentsOf(path: string): readonly string[] {
   return parentsOf(path).filter((parent) => posix.basename(parent).startsWith('.'));
 }

@@ -7,7 +7,7 @@ import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { printable } from '../../../output/printable.ts';
-import { parentsOf } from './file-selection.ts';
+import { withParents } from './file-selection.ts';
 import type { DirectoryEntry } from './list-directory.ts';
 
 /** Git sets these for a hook. They describe the hook's repository and working directory, which need not be ours. */
@@ -136,7 +136,7 @@ export function readIgnored(root: string, entries: readonly DirectoryEntry[]): (
       (GitCheckout.find(join(root, within))?.listIgnored() ?? []).map((path) => (within + path).normalize()),
     ),
   );
-  return (path) => [path, ...parentsOf(path)].some((each) => ignored.has(each.normalize()));
+  return (path) => withParents(path).some((each) => ignored.has(each.normalize()));
 }
 
 /** A directory without objects is no repository. A file refers to one, and an unreadable directory may be one. */

@@ -27,7 +27,7 @@ import {
 } from '../differences.ts';
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
 import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
-import { compileGlobs, FileSelection, parentsOf } from './file-selection.ts';
+import { compileGlobs, FileSelection, withParents } from './file-selection.ts';
 import { findSyntaxError } from './find-syntax-error.ts';
 import { GitCheckout } from './git-checkout.ts';
 import { checkPruned, selectFiles } from './select-files.ts';
@@ -72,7 +72,7 @@ export async function importDirectory(
   // The selection alone does not know the paths that lead through a link to a skipped file.
   const named = new Set(skipped.map(({ path }) => path.replace(/\/$/, '')).filter(isSelected));
   const isPrunable = (path: string): boolean =>
-    flags.prune === true && isSelected(path) && ![path, ...parentsOf(path)].some((each) => named.has(each));
+    flags.prune === true && isSelected(path) && !withParents(path).some((each) => named.has(each));
   const staying = [...current.entries].filter(([, { key }]) => !isPrunable(key.slice(prefix.length)));
   const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, flags))]);
   const pruned = [...current.entries].flatMap(([binary, { key }]) =>

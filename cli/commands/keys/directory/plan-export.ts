@@ -8,7 +8,7 @@ import { ALLOWS_BACKSLASH_IN_NAMES } from '../../../../src/lib/platform/files.ts
 import { badUsage, notFound } from '../../../output/failure.ts';
 import { isDirectoryMarker } from '../../../shared/is-directory-marker.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
-import { FileSelection, parentsOf } from './file-selection.ts';
+import { FileSelection, parentsOf, withParents } from './file-selection.ts';
 import { readIgnored } from './git-checkout.ts';
 import { type DirectoryEntry, listDirectory, pathsOf } from './list-directory.ts';
 import type { SkippedPath } from './skipped-paths.ts';
@@ -99,7 +99,7 @@ function toFiles(
   const skipped: SkippedPath[] = [];
   for (const { key, keyBytes, value } of keys.filter((entry) => !isDirectoryMarker(entry))) {
     const path = key.slice(prefix.length);
-    const isLinked = [path, ...parentsOf(path)].some((each) => existing.get(each)?.kind === 'link');
+    const isLinked = withParents(path).some((each) => existing.get(each)?.kind === 'link');
     const reason = selection.skipReason(path) ?? (isLinked ? 'link' : undefined);
     if (reason !== undefined) skipped.push({ path, reason });
     // The keys are sorted, so each follows those that are its parents.
@@ -128,7 +128,7 @@ function findEmptied(
   const shrunk = new Set(deletions.flatMap(parentsOf));
   // A directory that was empty before may be a mount point, a submodule, or the destination of logs.
   const isObsolete = (path: string): boolean =>
-    shrunk.has(path) || [path, ...parentsOf(path)].some((each) => files.has(each));
+    shrunk.has(path) || withParents(path).some((each) => files.has(each));
   const isRemovable = ({ path, kind, skipReason }: DirectoryEntry): boolean =>
     kind === 'directory' ? skipReason === undefined && isObsolete(path) : deleted.has(path);
   const staying = [...files.keys(), ...entries.flatMap((entry) => (isRemovable(entry) ? [] : entry.path))];

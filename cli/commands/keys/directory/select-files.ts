@@ -5,7 +5,7 @@ import { join, relative, sep } from 'node:path';
 import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
-import { type FileSelection, parentsOf } from './file-selection.ts';
+import { type FileSelection, parentsOf, withParents } from './file-selection.ts';
 import { GitCheckout, readIgnored } from './git-checkout.ts';
 import { type DirectoryEntry, listDirectory, pathsOf } from './list-directory.ts';
 import { namePaths, type SkippedPath } from './skipped-paths.ts';
@@ -59,7 +59,7 @@ export function checkPruned(root: string, pruned: readonly string[]): void {
   if (pruned.length === 0) return;
   const absent = new Set(GitCheckout.find(root)?.listAbsent());
   refuse(
-    pruned.filter((path) => [path, ...parentsOf(path)].some((each) => absent.has(each))),
+    pruned.filter((path) => withParents(path).some((each) => absent.has(each))),
     '--prune would delete keys only because git has not checked out',
     'Run `git submodule update --init`, widen the sparse checkout, or spare those keys with --exclude GLOB.',
   );
