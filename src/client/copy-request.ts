@@ -1,5 +1,5 @@
 import { bytesOf } from '../lib/base/bytes-of.ts';
-import { isObject } from '../lib/base/is-object.ts';
+import { isObject, isPlain } from '../lib/base/is-object.ts';
 import { hasDisplayJson } from '../lib/codec/display-json.ts';
 
 /** Deeper than any request that a node accepts, and far from overflowing the stack. */
@@ -31,9 +31,6 @@ function copyObject(part: object, copy: (inner: unknown) => unknown): unknown {
   if (Array.isArray(part)) return part.map(copy);
   const bytes = bytesOf(part);
   if (bytes !== undefined) return Buffer.from(bytes);
-  // Unlike a comparison with `Object.prototype`, this also recognizes the plain objects of another realm, as in Jest.
-  const prototype: unknown = Object.getPrototypeOf(part);
-  const isInstance = prototype !== null && Object.getPrototypeOf(prototype) !== null;
-  if (isInstance && !hasDisplayJson(part)) return part;
+  if (!isPlain(part) && !hasDisplayJson(part)) return part;
   return Object.fromEntries(Object.entries(part).map(([name, inner]) => [name, copy(inner)]));
 }

@@ -4,10 +4,10 @@ import { types } from 'node:util';
 import { type FieldMap, readFields } from '../core/machine/framework/field.ts';
 import { Fields, parse } from '../core/machine/framework/parse.ts';
 import { type SchemaIssue, StoreError } from '../lib/base/errors.ts';
-import { isObject } from '../lib/base/is-object.ts';
+import { isObject, isPlain } from '../lib/base/is-object.ts';
 import { attempt, type StandardSchema } from '../lib/codec/standard-schema.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
-import { isPlain, mapLeaves } from './collection/plain-objects.ts';
+import { mapLeaves } from './collection/plain-objects.ts';
 
 /**
  * The type of a value after it has been stored and read. Plain data, dates, bytes, maps and sets keep their types. An

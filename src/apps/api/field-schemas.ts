@@ -2,9 +2,9 @@
 
 import { type TObject, type TOptional, type TProperties, type TSchema, type TUnsafe, Type } from 'typebox';
 import type { Bytes } from '../../client/bytes.ts';
-import { type PlainObject, isPlain, ownValue } from '../../client/collection/plain-objects.ts';
+import { type PlainObject, ownValue } from '../../client/collection/plain-objects.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
-import { isRecord } from '../../lib/base/is-object.ts';
+import { isPlain, isRecord } from '../../lib/base/is-object.ts';
 import { fromTaggedValue } from '../../lib/codec/typed-json.ts';
 import { InputValidator, invalidBodyField } from '../shared/input-validator.ts';
 

@@ -2,11 +2,11 @@
 
 import {
   type PlainObject,
-  isPlain,
   ownValue,
   type DocumentPath,
   valueIn,
 } from '../../client/collection/plain-objects.ts';
+import { isPlain } from '../../lib/base/is-object.ts';
 import { isWrapper } from './extended-json.ts';
 import { type FieldType, LOCAL_TYPES, toType } from './field-types.ts';
 

@@ -1,10 +1,10 @@
 import { type BodyOf, type FieldMap, requireFields } from '../../core/machine/framework/field.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
+import { isObject, isPlain } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { checkFields } from '../check-fields.ts';
-import { hasFields, isPlain } from '../collection/plain-objects.ts';
+import { hasFields } from '../collection/plain-objects.ts';
 import { mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
 import { createStrippedFieldsCheck } from './stripped-fields.ts';
 

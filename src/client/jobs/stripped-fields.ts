@@ -5,10 +5,10 @@
 
 import { types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
+import { isObject, isPlain } from '../../lib/base/is-object.ts';
 import { tryOr } from '../../lib/base/try-or.ts';
 import { attempt, outputOf, type StandardSchema } from '../../lib/codec/standard-schema.ts';
-import { type DocumentPath, isPlain, ownValue } from '../collection/plain-objects.ts';
+import { type DocumentPath, ownValue } from '../collection/plain-objects.ts';
 import { listArktypeNodes } from '../collection/shape/arktype-nodes.ts';
 import type { ArktypeNode, ValibotNode, Zod3Node, ZodNode } from '../collection/shape/read-shape.ts';
 

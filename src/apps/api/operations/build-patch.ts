@@ -3,12 +3,12 @@ import {
   copyOf,
   defineAt,
   type PlainObject,
-  isPlain,
   listOnPath,
   ownValue,
   valueIn,
 } from '../../../client/collection/plain-objects.ts';
 import { incremented } from '../../../core/machine/features/collection/document-json.ts';
+import { isPlain } from '../../../lib/base/is-object.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { pointerTo } from '../../shared/json-pointer.ts';
 import { API_LIMITS } from '../api-limits.ts';

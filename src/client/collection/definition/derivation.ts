@@ -1,7 +1,7 @@
 import { StoreError } from '../../../lib/base/errors.ts';
+import { isPlain } from '../../../lib/base/is-object.ts';
 import {
   type PlainObject,
-  isPlain,
   listOnPath,
   nested,
   patched,

@@ -6,8 +6,8 @@
 import { types } from 'node:util';
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { isObject } from '../../../lib/base/is-object.ts';
-import { type DocumentPath, hasFields, isPlain, type PlainObject } from '../plain-objects.ts';
+import { isObject, isPlain } from '../../../lib/base/is-object.ts';
+import { type DocumentPath, hasFields, type PlainObject } from '../plain-objects.ts';
 
 /** A field that only one of two values has. */
 export interface LoneField {

@@ -4,10 +4,10 @@ import {
   DOCUMENT_DEPTH_MAX,
 } from '../../../core/machine/features/collection/collection-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { isObject } from '../../../lib/base/is-object.ts';
+import { isObject, isPlain } from '../../../lib/base/is-object.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { warnIfChanged } from '../../stored-values.ts';
-import { type PlainObject, isPlain } from '../plain-objects.ts';
+import type { PlainObject } from '../plain-objects.ts';
 
 /** See `DocumentShape.serialize`. `what` names the document in messages. */
 export function serializeDocument(what: string, checked: PlainObject): string {

@@ -1,7 +1,8 @@
 /** Decides whether the cluster can merge the input of an upsert without a read of the stored document. */
 
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
-import { isPlain, ownValue, type PlainObject } from '../plain-objects.ts';
+import { isPlain } from '../../../lib/base/is-object.ts';
+import { ownValue, type PlainObject } from '../plain-objects.ts';
 import { declaredNames, fieldShape, isAny, itemShape, partShape } from '../shape/shape-variants.ts';
 import { findDifferences } from './differences.ts';
 

@@ -19,13 +19,13 @@ import {
 } from '../../../core/machine/features/collection/index-keys.ts';
 import { prefixEnd } from '../../../core/records/records.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { isRecord } from '../../../lib/base/is-object.ts';
+import { isPlain, isRecord } from '../../../lib/base/is-object.ts';
 import { describeType } from '../../../lib/base/require-argument.ts';
 import { tryOr } from '../../../lib/base/try-or.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
-import { copyOf, isPlain, ownValue, toJson } from '../plain-objects.ts';
+import { copyOf, ownValue, toJson } from '../plain-objects.ts';
 import { describeShape, kindOf } from '../shape/shape-variants.ts';
 import { findOpenField, selectingFields } from './open-field.ts';
 

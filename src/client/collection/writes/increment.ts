@@ -11,6 +11,7 @@ import {
 } from '../../../core/machine/features/collection/document-json.ts';
 import type { TxnDone } from '../../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { isPlain } from '../../../lib/base/is-object.ts';
 import { pickFields, type Rules } from '../../../lib/base/read-fields.ts';
 import { CALL_OPTIONS } from '../../calls/option-rules.ts';
 import type { WriteOptions } from '../../options.ts';
@@ -19,7 +20,7 @@ import { commitOperation } from '../../txn/txn.ts';
 import { type CollectionChannel, type PreparedWrite, sendCommand } from '../collection-channel.ts';
 import { forKey, isCollectionRefusal, refusalWithKey, withKey } from '../collection-errors.ts';
 import type { DefinedCollection, FieldAtPath, IndexPath } from '../define-collection.ts';
-import { type PlainObject, isPlain, ownValue } from '../plain-objects.ts';
+import { type PlainObject, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
 import { UNBOUNDED } from '../shape/read-bounds.ts';
 import { fieldShape, hasKind, isAny } from '../shape/shape-variants.ts';

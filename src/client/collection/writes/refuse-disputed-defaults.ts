@@ -1,4 +1,5 @@
 import { StoreError } from '../../../lib/base/errors.ts';
+import { isPlain } from '../../../lib/base/is-object.ts';
 import { pickFields } from '../../../lib/base/read-fields.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { CALL_OPTIONS } from '../../calls/option-rules.ts';
@@ -6,7 +7,7 @@ import type { CallOptions } from '../../options.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
 import { withKey } from '../collection-errors.ts';
 import { isSame } from '../definition/differences.ts';
-import { copyOf, isPlain, ownValue, patched, type PlainObject, valueIn } from '../plain-objects.ts';
+import { copyOf, ownValue, patched, type PlainObject, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager, type QueryOptions } from '../queries/pager.ts';
 import type { PublishedShapes } from '../shape/published-shapes.ts';
 

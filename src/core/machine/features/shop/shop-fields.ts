@@ -1,6 +1,6 @@
 /** Fields and permission checks shared by several requests of the shop. */
 
-import { isRecord } from '../../../../lib/base/is-object.ts';
+import { isPlain } from '../../../../lib/base/is-object.ts';
 import { withDefault, type Field, field, pageLimit, readFields } from '../../framework/field.ts';
 import { malformed, readText } from '../../framework/parse.ts';
 import type { PermissionCheck, RequestDeclarations } from '../../framework/requests.ts';
@@ -166,10 +166,4 @@ function copyJson(value: unknown, path: string, depth: number): unknown {
     if (inner !== undefined) copy[name] = copyJson(inner, `${path}.${name.slice(0, 64)}`, depth + 1);
   }
   return copy;
-}
-
-function isPlain(value: unknown): value is ShopMeta {
-  if (!isRecord(value)) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
