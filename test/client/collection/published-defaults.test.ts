@@ -50,6 +50,31 @@ test('a bulk write is refused only if it filters by a computed field that a docu
   expect(await opened.deleteMany('id', { filter: isInactive })).toBe(1);
 });
 
+const withItems = (items: z.ZodType): unknown => base.extend({ items });
+const computedStatus = z.object({}).transform((item) => ({ status: 'active', ...item }));
+const arkStatus = type({ status: "string = 'active'" });
+
+/** Returns the last item of a document's list, set or map. */
+function lastItem(thing: unknown): Record<string, unknown> {
+  return [...(thing as { items: Record<string, unknown>[] }).items.values()].at(-1)!;
+}
+
+test.each([
+  ['a tuple', withItems(z.tuple([status, status])), [{ status: 'closed' }, {}]],
+  ['a tuple of arktype', type({ id: 'number', items: ['string', arkStatus] }), ['a', {}]],
+  ['a list', withItems(z.array(computedStatus)), [{}]],
+  ['a set', withItems(z.set(computedStatus)), new Set([{}])],
+  ['a map', withItems(z.map(z.string(), status)), new Map([['a', {}]])],
+])('a bulk write that filters by an unpublished value in %s is refused', async (_, schema, items) => {
+  const { things, opened } = await deploy(schema, { items });
+  expect(lastItem(await things.get(1))).toEqual({ status: 'active' });
+  const deletion = opened.deleteMany('id', { filter: (thing) => isInactive(lastItem(thing)) });
+  await expect(deletion).rejects.toThrow(/depends on items\.\*.*status/);
+  expect(await opened.deleteMany('id', { filter: (thing) => lastItem(thing)['other'] === undefined })).toBe(
+    1,
+  );
+});
+
 test.each(['update', 'upsert', 'increment'])(
   'an %s by a tool keeps the rest of the default of an object',
   async (kind) => {

@@ -11,6 +11,7 @@ import type { DefinedCollection } from '../define-collection.ts';
 import { copyOf, nested, patched, type PlainObject, toJson, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager } from '../queries/pager.ts';
 import { applyDefaults } from '../shape/apply-defaults.ts';
+import { EACH_ITEM } from '../shape/published-shapes.ts';
 import { publishedDefaults } from './declared-defaults.ts';
 import { findDifferences, isSame } from './differences.ts';
 import { incompleteError } from './incomplete-error.ts';
@@ -67,9 +68,7 @@ function checkPage(defined: DefinedCollection, documents: readonly JsonObject[])
     applyDefaults(json, defaults);
     const { added, dropped, changed } = findDifferences(fromTaggedValue(json), read);
     const paths = [...changed, ...[...added, ...dropped].map(({ path }) => path)];
-    return paths
-      .filter((path) => path.every((step) => typeof step === 'string'))
-      .map((path) => path.join('.'));
+    return paths.map((path) => path.map((step) => (typeof step === 'string' ? step : EACH_ITEM)).join('.'));
   });
 }
 

@@ -24,6 +24,9 @@ import {
 /** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
 type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
 
+/** In a computed path, this stands for every item of a list or a set, and for the entries of a map. */
+export const EACH_ITEM = '*';
+
 /** Number of documents that show which kinds `derive` stores. All are read only before a value is refused. */
 const SAMPLE_DOCUMENTS = 100;
 

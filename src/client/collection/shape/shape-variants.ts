@@ -50,6 +50,16 @@ export function isAny(shape: Shape): boolean {
   return hasKind(shape, 'any');
 }
 
+/** Whether a shape has a part whose items it does not describe, such as a tuple or a map. */
+export function hasUnknownItems(shape: Shape): boolean {
+  return shape.some(
+    ({ kind, fields = {}, items }) =>
+      kind === 'map' ||
+      (kind === 'list' && isAny(items ?? ANY)) ||
+      [items ?? [], ...Object.values(fields)].some(hasUnknownItems),
+  );
+}
+
 /**
  * Returns the shape of a field: the union of its shapes in all object variants. For `{ a: text } | { b: number }`, the field `a`
  * is `text | absent`, since the second variant lacks it, and the field `c` has the empty shape.

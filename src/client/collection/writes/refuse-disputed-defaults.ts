@@ -6,10 +6,10 @@ import { CALL_OPTIONS } from '../../calls/option-rules.ts';
 import type { CallOptions } from '../../options.ts';
 import type { CollectionChannel } from '../collection-channel.ts';
 import { withKey } from '../collection-errors.ts';
-import { isSame } from '../definition/differences.ts';
+import { areLists, isSame, itemsIn } from '../definition/differences.ts';
 import { copyOf, ownValue, patched, type PlainObject, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager, type QueryOptions } from '../queries/pager.ts';
-import type { PublishedShapes } from '../shape/published-shapes.ts';
+import { EACH_ITEM, type PublishedShapes } from '../shape/published-shapes.ts';
 
 /** What decides the result of a bulk write. */
 export interface BulkSelection {
@@ -83,12 +83,21 @@ function readsMissing(
 ): boolean {
   if (valueIn(stored, path) !== undefined) return false;
   const document = shapes.withDefaults(stored);
-  const parent = valueIn(document, path.slice(0, -1));
+  const parents = findLacking(document, stored, path);
   let isRead = false;
-  if (!isPlain(parent)) return false;
-  Object.defineProperty(parent, path.at(-1) ?? '', { get: () => void (isRead = true), enumerable: true });
-  filter(document);
+  for (const parent of parents)
+    Object.defineProperty(parent, path.at(-1) ?? '', { get: () => void (isRead = true), enumerable: true });
+  if (parents.length > 0) filter(document);
   return isRead;
+}
+
+/** Returns the objects in `read` that a path ends in, and whose stored form lacks the path's last field. */
+function findLacking(read: unknown, stored: unknown, [step = '', ...rest]: readonly string[]): PlainObject[] {
+  if (rest.length === 0) return isPlain(read) && ownValue(stored, step) === undefined ? [read] : [];
+  if (step !== EACH_ITEM || !areLists(read, read))
+    return findLacking(ownValue(read, step), ownValue(stored, step), rest);
+  const storedItems = areLists(read, stored) ? itemsIn(stored) : [];
+  return itemsIn(read).flatMap((item, at) => findLacking(item, storedItems[at], rest));
 }
 
 /** Returns what an update stores of a document. A patch stores only the objects into which it merges. */
