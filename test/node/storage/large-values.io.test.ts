@@ -14,6 +14,7 @@ import { crc32 } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { StateContents } from '../../../src/node/storage/state-storage.ts';
 import { LevelState } from '../../../src/node/storage/state/level-state.ts';
+import { StateDatabase } from '../../../src/node/storage/state/state-database.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { held, PACKING, recordsOf, StoredRecords } from './contract/stored-records.ts';
 
@@ -131,6 +132,25 @@ test('a file without live values is deleted once its replacement is synced', asy
   expect(await filesIn(directory)).toStrictEqual(['large-2.values']);
   await again.close();
   expect((await contentsOf(directory)).records).toStrictEqual(summarized([['k/a', value(2)]]));
+});
+
+test('the files of a snapshot are deleted too if the disk was full while it was staged', async () => {
+  const directory = temporaryDirectory();
+  const stored = new StoredRecords();
+  const state = stateIn(directory);
+  await state.open();
+  await state.stage([stored.staged('k/a', value(1))]);
+  const full = Object.assign(new Error('full'), { code: 'ENOSPC' });
+  const stage = vi.spyOn(StateDatabase.prototype, 'stage').mockRejectedValueOnce(full);
+  onTestFinished(() => stage.mockRestore());
+  await state.stage([stored.staged('k/b', value(2))]);
+  await state.replace({ index: 1, term: 1 });
+  expect(await filesIn(directory, 2)).toStrictEqual(['large-1.values', 'large-2.values']);
+  await state.write([stored.change('k/a', undefined)], { index: 2, term: 1 });
+  await state.sync();
+  expect(await filesIn(directory, 2)).toStrictEqual(['large-2.values']);
+  await state.close();
+  expect((await contentsOf(directory)).records).toStrictEqual(summarized([['k/b', value(2)]]));
 });
 
 test('a full file without live values is reused', async () => {
