@@ -1,7 +1,10 @@
 /** A shutdown finishes in time, whatever the disk does. */
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { StoreError } from '../../src/lib/base/errors.ts';
+import { PeerGroup } from '../../src/node/peers/peer-group.ts';
 import { InProcessCluster, TestSession } from './in-process-cluster.ts';
+import { MemoryDirectory } from './memory-storages.ts';
 import { RawClient } from './raw-client.ts';
 
 /** Starts a node, and a put whose log write never completes. Returns the cluster. */
@@ -40,4 +43,20 @@ test('a node whose files cannot be closed reports that its disk hangs', async ()
   cluster.directories.get(1)!.log.close = () => new Promise(() => undefined);
   await node.stop();
   expect(await node.stopped).toMatchObject({ kind: 'failed', code: 'DISK_FAILED', isStuck: true });
+});
+
+test('a node that cannot store its founding members does not start to dial and poll its peers', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  const directory = new MemoryDirectory();
+  const failure = new StoreError('DISK_FAILED', 'the disk has failed');
+  const { open } = directory;
+  vi.spyOn(directory, 'open').mockImplementation(async (config) => ({
+    ...(await open(config)),
+    saveIdentity: () => Promise.reject(failure),
+  }));
+  cluster.directories.set(1, directory);
+  using start = vi.spyOn(PeerGroup.prototype, 'start');
+  const node = await cluster.startNode(1);
+  expect(await node.stopped).toMatchObject({ kind: 'failed', code: 'DISK_FAILED' });
+  expect(start).not.toHaveBeenCalled();
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Message } from '../../../src/core/raft/message.ts';
 import { DEFAULT_LIMITS } from '../../../src/node/config.ts';
@@ -258,6 +258,18 @@ test('a peer is unreachable if it accepts the next connection, but sends no hell
   one.reported.length = 0;
   two.links.close();
   await one.until('unreachable 2');
+});
+
+test('a hello after a goodbye does not bring the link up', async () => {
+  await using one = new End(1);
+  const peer = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  onTestFinished(() => peer.close());
+  await once(peer, 'listening');
+  const goodbye = { kind: 'peer-goodbye', code: 'SHUTTING_DOWN', message: 'stopping' } as const;
+  peer.on('connection', (socket) => socket.send(encodePeerFrames([goodbye, one.handshake.helloTo(1)])));
+  one.connect([{ id: 2, address: `127.0.0.1:${(peer.address() as AddressInfo).port}` }]);
+  await one.until('unreachable 2');
+  expect(one.reported).not.toContain('up 2');
 });
 
 test('the parts of a message are reported, and those of pings are not', async () => {
