@@ -32,7 +32,7 @@ export async function readShardRows(
         }),
       ).sort((one, other) => one.owner.localeCompare(other.owner));
       if (free.size > 0)
-        rows.unshift({ name, owner: 'nobody', health: 'warning', shards: describeShards([...free]) });
+        rows.unshift({ name, owner: 'no owner', health: 'warning', shards: describeShards([...free]) });
       return rows;
     },
   );
