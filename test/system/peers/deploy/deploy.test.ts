@@ -108,11 +108,15 @@ test.concurrent.for(['IPv4', 'IPv6'] as const)(
     expect(
       await pods.call(`http://${formatHostPort(pods.pod('gateway-0').address, 8080)}/v1/products`),
     ).toMatch(/^200 /);
-    for (const path of ['/metrics', '/_kvorum/requests', '/_kvorum/']) {
+    for (const [path, status] of Object.entries({
+      '/metrics': 200,
+      '/_kvorum/requests': 403,
+      '/_kvorum/': 403,
+    })) {
       const urlAt = (port: number) => `http://${formatHostPort(pods.pod('gateway-0').address, port)}${path}`;
       expect(await pods.call(urlAt(8080))).toMatch(/^404 /);
-      // Without authentication, the dashboard accepts only some host names.
-      if (path !== '/_kvorum/') expect(await pods.call(urlAt(9090))).toMatch(/^200 /);
+      // Without authentication, only the gateway's own host gets the dashboard and the recorded requests.
+      expect(await pods.call(urlAt(9090))).toMatch(new RegExp(`^${status} `));
     }
     expect(await pods.run('gateway-0', 'kvorum gateway top --once --json')).toContain('"routes"');
     for (const [name, probeTarget] of [

@@ -86,6 +86,7 @@ const program = fc.array(index, { minLength: 1, maxLength: 3 }).chain((indexes) 
 type Program = typeof program extends fc.Arbitrary<infer Value> ? Value : never;
 
 const options = ({ on, isPartial, ...rest }: Index): object => ({
+  missing: 'omit',
   on: on.map((field) => (field === 'tags' ? each(field) : field)),
   ...(isPartial && { where: { hidden: false } }),
   ...rest,

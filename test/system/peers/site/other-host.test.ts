@@ -38,7 +38,7 @@ const EXAMPLES = [
 
 /** What each server may respond to with a success. None of it is data of the cluster. */
 const PUBLIC: Readonly<Record<string, readonly string[]>> = {
-  node: ['GET /health', 'GET /ready', 'GET /certificate'],
+  node: ['GET /health', 'GET /ready', 'GET /certificate', 'GET /proof'],
   api: ['GET /livez', 'GET /readyz'],
   etcd: ['GET /health', 'GET /version'],
   consul: ENDPOINTS.filter(({ access }) => access.kind === 'public').flatMap(({ methods, path }) =>
