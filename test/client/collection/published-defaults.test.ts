@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { defineThings, open } from './fixture.ts';
 
 const base = z.object({ id: z.number() });
@@ -52,7 +53,15 @@ test('a bulk write is refused only if it filters by a computed field that a docu
 
 const withItems = (items: z.ZodType): unknown => base.extend({ items });
 const computedStatus = z.object({}).transform((item) => ({ status: 'active', ...item }));
+const optionalStatus = z.object({ status: z.string().optional() });
+const vStatus = v.object({ status: v.optional(v.string(), 'active') });
+const z3Status = z3.object({ status: z3.string().default('active') });
 const arkStatus = type({ status: "string = 'active'" });
+
+const endsInactive = (thing: Record<string, unknown>): boolean =>
+  Object.values(thing['items'] as object)
+    .slice(-2)
+    .every(isInactive);
 
 /** Returns the last item of a document's list, set or map. */
 function lastItem(thing: unknown): Record<string, unknown> {
@@ -62,6 +71,13 @@ function lastItem(thing: unknown): Record<string, unknown> {
 test.each([
   ['a tuple', withItems(z.tuple([status, status])), [{ status: 'closed' }, {}]],
   ['a tuple of arktype', type({ id: 'number', items: ['string', arkStatus] }), ['a', {}]],
+  ['a tuple of valibot', v.object({ ...vBase.entries, items: v.strictTuple([vStatus]) }), [{}]],
+  ['a readonly list of zod 3', z3.object({ id: z3.number(), items: z3.array(z3Status).readonly() }), [{}]],
+  [
+    'an overwritten list',
+    withItems(z.array(optionalStatus.overwrite((item) => ({ status: 'active', ...item })))),
+    [{}],
+  ],
   ['a list', withItems(z.array(computedStatus)), [{}]],
   ['a set', withItems(z.set(computedStatus)), new Set([{}])],
   ['a map', withItems(z.map(z.string(), status)), new Map([['a', {}]])],
@@ -73,6 +89,29 @@ test.each([
   expect(await opened.deleteMany('id', { filter: (thing) => lastItem(thing)['other'] === undefined })).toBe(
     1,
   );
+});
+
+test('a filter that asks whether an unpublished value exists is refused', async () => {
+  const { opened } = await deploy(withItems(z.tuple([status])), { items: [{}] });
+  const deletion = opened.deleteMany('id', { filter: (thing) => !('status' in lastItem(thing)) });
+  await expect(deletion).rejects.toThrow('depends on items.*.status');
+});
+
+test.each([
+  ['an item that never has the field', z.tuple([z.object({}), status]), [{}, {}]],
+  ['a key with a dot', z.record(z.string(), computedStatus), { 'example.org': {} }],
+  [
+    'more keys than are published',
+    z.record(z.string(), computedStatus),
+    Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`k${at}`, {}])),
+  ],
+])('with %s, a bulk write is refused until a migration has stored the values', async (_, schema, items) => {
+  const { store } = await deploy(withItems(schema), { items });
+  const deleteMany = async () =>
+    (await store.collections.open('things')).deleteMany('id', { filter: endsInactive });
+  await expect(deleteMany()).rejects.toThrow('only the application computes');
+  await store.migrate([defineMigration('store', { collection: defineThings(withItems(schema)) })]);
+  expect(await deleteMany()).toBe(0);
 });
 
 test.each(['update', 'upsert', 'increment'])(

@@ -8,16 +8,24 @@ import type { CallOptions } from '../../options.ts';
 import { type CollectionChannel, sendQuery } from '../collection-channel.ts';
 import { withKey } from '../collection-errors.ts';
 import type { DefinedCollection } from '../define-collection.ts';
-import { copyOf, nested, patched, type PlainObject, toJson, valueIn } from '../plain-objects.ts';
+import {
+  copyOf,
+  type DocumentPath,
+  nested,
+  patched,
+  type PlainObject,
+  toJson,
+  valueIn,
+} from '../plain-objects.ts';
 import { pageAfter, Pager } from '../queries/pager.ts';
 import { applyDefaults } from '../shape/apply-defaults.ts';
-import { EACH_ITEM } from '../shape/published-shapes.ts';
+import { ANY_PATH, EACH_ITEM } from '../shape/published-shapes.ts';
 import { publishedDefaults } from './declared-defaults.ts';
 import { findDifferences, isSame } from './differences.ts';
 import { incompleteError } from './incomplete-error.ts';
 import { pathsOf } from './index-paths.ts';
 
-/** Maximum number of computed paths that are published. The keys of a record can make any number. */
+/** Maximum number of computed paths that are published one by one. The keys of a record can make any number. */
 const COMPUTED_PATHS_MAX = 1_000;
 
 /**
@@ -31,18 +39,43 @@ export async function requireCompleteDocuments(
   channel: CollectionChannel,
   call: () => CallOptions,
 ): Promise<readonly string[]> {
-  const { defined, cluster } = channel;
-  if (!defined.shape.mayAddFields) return [];
-  const describe = { kind: 'describe', collection: defined.name, withShapes: true } as const;
-  const { shapes = [] } = await sendQuery(cluster, describe, call());
+  if (!channel.defined.shape.mayAddFields) return [];
+  return checkDocuments(channel, await readCheckedPaths(channel, call), call);
+}
+
+/** After a migration has stored the computed values, publishes that tools need no longer refuse to depend on them. */
+export async function republishComputedPaths(
+  channel: CollectionChannel,
+  call: () => CallOptions,
+): Promise<void> {
+  const known = channel.defined.shape.mayAddFields ? await readCheckedPaths(channel, call) : undefined;
+  if (known === undefined || known.length === 0) return;
+  await channel.publish(await checkDocuments(channel, undefined, call), call());
+}
+
+/** Returns the published computed paths; undefined if the definition is not the last one that was published. */
+async function readCheckedPaths(
+  channel: CollectionChannel,
+  call: () => CallOptions,
+): Promise<readonly string[] | undefined> {
+  const describe = { kind: 'describe', collection: channel.defined.name, withShapes: true } as const;
+  const { shapes = [] } = await sendQuery(channel.cluster, describe, call());
   const known = (JSON.parse(shapes[0] ?? '[]') as Shape)[0]?.computed ?? [];
-  const isChecked = shapes[0] === channel.shapeText(known);
-  const computed = new Set(isChecked ? known : []);
-  for (let { page } = new Pager(defined, undefined, {}); ;) {
+  return shapes[0] === channel.shapeText(known) ? known : undefined;
+}
+
+/** @param known - the result of an earlier check of all documents, with which the first page suffices */
+async function checkDocuments(
+  channel: CollectionChannel,
+  known: readonly string[] | undefined,
+  call: () => CallOptions,
+): Promise<readonly string[]> {
+  const computed = new Set(known);
+  for (let { page } = new Pager(channel.defined, undefined, {}); ;) {
     const { documents, last } = await channel.page(page, call());
-    for (const path of checkPage(defined, documents))
-      if (computed.size < COMPUTED_PATHS_MAX) computed.add(path);
-    if (isChecked || last === undefined) return [...computed];
+    for (const path of checkPage(channel.defined, documents))
+      computed.add(computed.size < COMPUTED_PATHS_MAX || computed.has(path) ? path : ANY_PATH);
+    if (known !== undefined || last === undefined) return [...computed];
     page = pageAfter(page, last);
   }
 }
@@ -68,8 +101,13 @@ function checkPage(defined: DefinedCollection, documents: readonly JsonObject[])
     applyDefaults(json, defaults);
     const { added, dropped, changed } = findDifferences(fromTaggedValue(json), read);
     const paths = [...changed, ...[...added, ...dropped].map(({ path }) => path)];
-    return paths.map((path) => path.map((step) => (typeof step === 'string' ? step : EACH_ITEM)).join('.'));
+    return paths.map(computedPathOf);
   });
+}
+
+function computedPathOf(path: DocumentPath): string {
+  const steps = path.map((step) => (typeof step === 'string' ? step : EACH_ITEM));
+  return steps.some((step) => step.includes('.')) ? ANY_PATH : steps.join('.');
 }
 
 /** Adds only the derived fields that a document lacks, since a stored one, such as a time, may differ with each call. */

@@ -26,6 +26,8 @@ type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
 
 /** In a computed path, this stands for every item of a list or a set, and for the entries of a map. */
 export const EACH_ITEM = '*';
+/** The computed path that stands for those which cannot be published: too many, or with a dot in a name. */
+export const ANY_PATH = '**';
 
 /** Number of documents that show which kinds `derive` stores. All are read only before a value is refused. */
 const SAMPLE_DOCUMENTS = 100;

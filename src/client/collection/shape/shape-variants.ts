@@ -50,13 +50,14 @@ export function isAny(shape: Shape): boolean {
   return hasKind(shape, 'any');
 }
 
-/** Whether a shape has a part whose items it does not describe, such as a tuple or a map. */
-export function hasUnknownItems(shape: Shape): boolean {
+/** Whether a shape has a part that it does not describe, such as a tuple, a map or a recursive part. */
+export function hasUnknownPart(shape: Shape): boolean {
   return shape.some(
     ({ kind, fields = {}, items }) =>
+      kind === 'any' ||
       kind === 'map' ||
-      (kind === 'list' && isAny(items ?? ANY)) ||
-      [items ?? [], ...Object.values(fields)].some(hasUnknownItems),
+      (kind === 'list' && items === undefined) ||
+      [items ?? [], ...Object.values(fields)].some(hasUnknownPart),
   );
 }
 

@@ -9,7 +9,7 @@ import { withKey } from '../collection-errors.ts';
 import { areLists, isSame, itemsIn } from '../definition/differences.ts';
 import { copyOf, ownValue, patched, type PlainObject, valueIn } from '../plain-objects.ts';
 import { pageAfter, Pager, type QueryOptions } from '../queries/pager.ts';
-import { EACH_ITEM, type PublishedShapes } from '../shape/published-shapes.ts';
+import { ANY_PATH, EACH_ITEM, type PublishedShapes } from '../shape/published-shapes.ts';
 
 /** What decides the result of a bulk write. */
 export interface BulkSelection {
@@ -60,6 +60,8 @@ function findDispute(
   { range, change }: BulkSelection,
   json: unknown,
 ): string | undefined {
+  if (range.filter !== undefined && shapes.computed.includes(ANY_PATH))
+    return 'values that some documents do not store, and only the application computes';
   const filter = (range.filter ?? (() => true)) as Filter;
   const stored = fromTaggedValue(copyOf(json)) as PlainObject;
   const computed = shapes.computed.find((path) => readsMissing(filter, shapes, stored, path.split('.')));
@@ -84,11 +86,13 @@ function readsMissing(
   if (valueIn(stored, path) !== undefined) return false;
   const document = shapes.withDefaults(stored);
   const parents = findLacking(document, stored, path);
+  if (parents.length === 0) return false;
+  // A filter that only asks whether the field exists calls no getter, but changes its result.
+  const isSelected = Boolean(filter(document));
   let isRead = false;
   for (const parent of parents)
     Object.defineProperty(parent, path.at(-1) ?? '', { get: () => void (isRead = true), enumerable: true });
-  if (parents.length > 0) filter(document);
-  return isRead;
+  return Boolean(filter(document)) !== isSelected || isRead;
 }
 
 /** Returns the objects in `read` that a path ends in, and whose stored form lacks the path's last field. */
