@@ -213,6 +213,20 @@ test.each([true, false])(
   },
 );
 
+test('a staged deletion that is stored despite a full disk leaves no extent behind', async () => {
+  const node = new Node(temporaryDirectory());
+  await node.open(ON);
+  onTestFinished(() => node.state.close());
+  const staged = new StagedState(PACKING);
+  const all = { after: '', upTo: undefined, digest: new Uint8Array() };
+  await node.state.stage(staged.replace(all, [[keyOf(1), msgpackCodec.encode('.'.repeat(70_000))]])!);
+  staged.rewind();
+  using update = vi.spyOn(ExtentTable.prototype, 'update');
+  using _ = vi.spyOn(StateDatabase.prototype, 'offload').mockRejectedValueOnce(FULL);
+  await node.state.stage(staged.replace(all, [])!);
+  expect(update).toHaveBeenCalledWith(expect.anything(), expect.stringContaining(keyOf(1)), undefined);
+});
+
 test('a purge that fails on a full disk leaves the values where they were', async () => {
   const node = await filled();
   const { sync } = StateDatabase.prototype;
