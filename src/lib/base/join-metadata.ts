@@ -6,12 +6,15 @@ export const REPORTS_FIELD = 'tells';
 export const PRIMARY_FIELD = 'primaryProcess';
 /** Metadata field with the port of those reports, if it is not the instance's own. */
 export const REPORTS_PORT_FIELD = 'tellsPort';
+/** Metadata field by which gateways recognize Kvorum's own shop, which authenticates its callers. */
+export const SHOP_MARK = 'kvorumShop';
 /** The metadata fields that only Kvorum reads, and that tables omit. */
 export const INTERNAL_FIELDS: ReadonlySet<string> = new Set([
   KEEP_ALIVE_FIELD,
   REPORTS_FIELD,
   REPORTS_PORT_FIELD,
   PRIMARY_FIELD,
+  SHOP_MARK,
 ]);
 /** Word in `REPORTS_FIELD` by which a joined server asks callers to name the target of each request. */
 export const TARGET_WORD = 'target';

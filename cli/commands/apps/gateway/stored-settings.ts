@@ -1,6 +1,6 @@
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
-import { DEFAULT_DOCUMENT } from '../../../../src/apps/shared/shop-mark.ts';
+import { DEFAULT_DOCUMENT } from '../../../../src/apps/shared/default-document.ts';
 import type { StoredSettings } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { notFound } from '../../../output/failure.ts';

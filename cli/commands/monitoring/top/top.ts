@@ -37,7 +37,8 @@ const INTERVAL_MS = 2_000;
 const REST_FACTOR = 4;
 
 const HELP = `
-Rates, errors and latencies cover the last 30 seconds, and the sparklines show the last hour. OK IN 1 S is the share of
+Rates, errors and latencies cover the last 30 seconds, and LAST HOUR plots the rate. BEHIND counts the committed log
+entries that a node has not applied, and LIMITED the last hour's requests beyond a rate limit. OK IN 1 S is the share of
 requests in the last hour that succeeded within a second. AVAILABLE is derived from the instances that responded.
 WITH DEPENDENCIES is the availability of a request, which needs the service and all services that it calls.
 

@@ -1,4 +1,4 @@
-import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
+import { DEFAULT_DOCUMENT } from '../../shared/default-document.ts';
 import type { ConfigurationData, SettingsDiff } from './configuration-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 

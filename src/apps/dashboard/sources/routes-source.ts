@@ -3,7 +3,7 @@ import type { ReadOptions } from '../../../client/options.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { responseTimeoutsOf } from '../../../service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
-import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
+import { DEFAULT_DOCUMENT } from '../../shared/default-document.ts';
 import type { RouteExplanation } from './gateway-guide.ts';
 import type { RoutesData, TriedRequest } from './routes-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';

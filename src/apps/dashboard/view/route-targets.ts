@@ -1,7 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
-import { DEFAULT_DOCUMENT } from '../../shared/shop-mark.ts';
+import { DEFAULT_DOCUMENT } from '../../shared/default-document.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { UnservedRow } from '../dashboard-update.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';

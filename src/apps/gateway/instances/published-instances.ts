@@ -1,4 +1,4 @@
-import { SHOP_MARK } from '../../shared/shop-mark.ts';
+import { SHOP_MARK } from '../../../lib/base/join-metadata.ts';
 import type { GatewayInstance, GatewayService } from '../gateway-route.ts';
 
 /** Returns those of a service's registered instances that the gateway may publish. */

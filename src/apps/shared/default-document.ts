@@ -1,0 +1,2 @@
+/** The gateways' configuration until one is applied. Its routes reach only instances with `SHOP_MARK`. */
+export const DEFAULT_DOCUMENT = '{"shop":true}';
