@@ -27,8 +27,8 @@ function repeat(loops: number, call: () => Promise<unknown>): AsyncDisposable {
   };
 }
 
-async function whySlow(): Promise<{ readonly answer: string; readonly next?: string }> {
-  const { stdout } = await run(['why', 'slow', '--json', '--timeout=60s'], {
+async function whySlow(...flags: string[]): Promise<{ readonly answer: string; readonly next?: string }> {
+  const { stdout } = await run(['why', 'slow', '--json', '--timeout=60s', ...flags], {
     endpoints: cluster().endpoints,
   });
   return JSON.parse(stdout) as { answer: string };
@@ -63,6 +63,7 @@ test.each(['directly', 'through a follower'])(
         /^The client "report" \(anonymous at 127\.0\.0\.1\) takes .* txn clicks\/\./,
       );
       expect(next).toContain('npx kvorum quota user');
+      expect((await whySlow('--threshold=10s')).answer).not.toContain('report');
     }
     expect((await whySlow()).answer).not.toContain('report');
   },

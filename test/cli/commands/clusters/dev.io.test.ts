@@ -268,7 +268,7 @@ test('a copy of a stopped cluster becomes a cluster of its own, with the same da
 
   const refused = { status: 2, stderr: expect.stringContaining('is a copy of') };
   expect(await run(['cluster', 'restart', '3'], { cwd: copied.cwd })).toMatchObject(refused);
-  const lookup = `import('${pathToFileURL(join(PROGRAM, '../../src/client/target/resolve-target.js')).href}')
+  const lookup = `import('${import.meta.resolve('../../../../src/client/target/resolve-target.ts')}')
     .then((module) => module.resolveTarget({ env: {} }))`;
   expect((await startNode(['--eval', lookup], { cwd: copied.cwd }).ended).stderr).toContain('is a copy of');
   // As if `kvorum node` ran on one of the copied directories.

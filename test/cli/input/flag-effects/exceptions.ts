@@ -79,6 +79,7 @@ export const UNTRIED_COMMANDS: Readonly<Record<string, string>> = {
     'auth enable',
     'auth observe',
   ]),
+  'why slow': 'needs the latencies of a real node; why-slow.long.test.ts tests its flag',
   'etcd import': 'needs an etcd server',
   migrate: "imports the user's module",
   sql: 'loads DuckDB, which takes seconds',
