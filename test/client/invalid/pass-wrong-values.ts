@@ -42,6 +42,7 @@ const EXCEPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'kv.scan': 'snapshot',
     'kv.list': 'snapshot',
     'locks.break': 'fence',
+    'past.rollback': 'message',
     'job().result': 'signal timeoutMs',
     'workflow().result': 'signal timeoutMs',
     'workflow().check': '0',
