@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { removeFileSync } from '../src/lib/files/persist-file.ts';
+import { ClusterError } from './cluster-error.ts';
 import type { Partition } from './cluster-file.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import type { ClusterReadiness, LocalNodes } from './cluster-readiness.ts';
@@ -71,22 +72,46 @@ export class ClusterNetwork {
   }
 
   async #cut(ids: readonly NodeId[], signal?: AbortSignal): Promise<void> {
-    const running = ids.filter((id) => this.#cluster.processState(id) === 'running');
-    await Promise.all(running.map((id) => this.#cutNode(id, signal)));
+    const running = this.#running(ids);
+    await Promise.all(
+      running.map(async (id) => {
+        if (!(await this.#cutNode(id, signal))) await this.#cutFromOtherSide(id, signal);
+      }),
+    );
     if (!this.unhealed.some((id) => running.includes(id))) return;
     await withClusterLock(this.#cluster.directory.path, () =>
       this.#recordUnhealed(this.unhealed.filter((id) => !running.includes(id))),
     );
   }
 
-  async #cutNode(id: NodeId, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * A restarted node accepts no fault until it has caught up, which the partition itself may prevent. It has no cut that a
+   * heal must end, and one end of a link suffices to cut both directions.
+   */
+  async #cutFromOtherSide(id: NodeId, signal: AbortSignal | undefined): Promise<void> {
+    const { directory, ids } = this.#cluster;
+    for (const other of this.#running(cutFrom(id, directory.readPartition() ?? [ids], ids)))
+      if (!(await this.#cutNode(other, signal)))
+        throw new ClusterError(
+          'node-failed',
+          `nodes ${id} and ${other} have not caught up; repeat the command`,
+        );
+  }
+
+  #running(ids: readonly NodeId[]): readonly NodeId[] {
+    return ids.filter((id) => this.#cluster.processState(id) === 'running');
+  }
+
+  /** Returns whether the node has accepted its cut. */
+  async #cutNode(id: NodeId, signal: AbortSignal | undefined): Promise<boolean> {
     await this.#readiness.waitUntilResponding(id, signal);
     const { directory, ids } = this.#cluster;
     const groups = directory.readPartition();
-    await postCut(this.#cluster.listenOf(id), cutFrom(id, groups ?? [ids], ids), this.#cluster.tokenOf(id));
+    const cut = cutFrom(id, groups ?? [ids], ids);
+    const isAccepted = await postCut(this.#cluster.listenOf(id), cut, this.#cluster.tokenOf(id));
     // If another command has changed the partition meanwhile, this request may have overwritten that command's. Send
     // the current partition again.
-    if (!isDeepStrictEqual(groups, directory.readPartition())) await this.#cutNode(id, signal);
+    return isDeepStrictEqual(groups, directory.readPartition()) ? isAccepted : this.#cutNode(id, signal);
   }
 
   #recordUnhealed(ids: readonly NodeId[]): void {

@@ -53,14 +53,18 @@ function isStatus(value: unknown): value is NodeStatus {
   return isObject(value) && 'role' in value && 'term' in value;
 }
 
-/** Injects a network partition: makes a node close its connections to and from the nodes in `cut`, until the next call. */
+/**
+ * Injects a network partition: makes a node close its connections to and from the nodes in `cut`, until the next call.
+ * Returns false if the node cannot authenticate any caller, since it has not caught up after its start.
+ */
 export async function postCut(
   address: string,
   cut: readonly NodeId[],
   token: string | undefined,
-): Promise<void> {
+): Promise<boolean> {
   const body = JSON.stringify({ cutTo: cut, cutFrom: cut });
   let refusal = '';
+  let isBehind = false;
   for (const way of authHeaderCandidates(token)) {
     const headers = { 'content-type': 'application/json', ...way };
     const signal = AbortSignal.timeout(CUT_TIMEOUT_MS);
@@ -74,7 +78,9 @@ export async function postCut(
       },
     );
     refusal = `${response.statusCode} ${await text(response)}`;
-    if (refusal.startsWith('2')) return;
+    if (refusal.startsWith('2')) return true;
+    isBehind ||= response.statusCode === 503;
   }
+  if (isBehind) return false;
   throw new ClusterError('node-failed', `the node at ${address} refused the partition: ${refusal}`);
 }

@@ -24,8 +24,20 @@ test('a local cluster can be repaired, partitioned and enlarged while authentica
   // The shop restarts with a token.
   await expect.poll(async () => (await fetch(`${shop.urls[0]}/v1/products`)).status).toBe(200);
 
-  for (const words of [['kill', '1'], ['restart', '1'], ['partition', '1/2,3'], ['heal'], ['add']])
-    expect([words, await cluster(...words)]).toMatchObject([words, { status: 0 }]);
+  const change = async (...lines: readonly string[]): Promise<void> => {
+    for (const line of lines) {
+      const { status, stderr } = await cluster(...line.split(' '));
+      expect(status, `${line}: ${stderr}`).toBe(0);
+    }
+  };
+  await change('kill 1', 'restart 1', 'partition 1/2,3', 'heal');
+  // A node that is killed after a write, and restarts in the minority, cannot catch up, and so authenticates no caller.
+  const first = ['--endpoints', endpoints[0], '--timeout', '20s'];
+  expect(await kvorum('put', 'hello', 'again', ...operator, ...at)).toMatchObject({ status: 0 });
+  await expect
+    .poll(() => kvorum('get', 'hello', '--stale', ...operator, ...first))
+    .toMatchObject({ stdout: 'again' });
+  await change('kill 1', 'partition 1/2,3', 'restart 1', 'partition 1/2/3', 'heal', 'add');
   await statusWhere('four nodes that answer', ({ nodes }) => {
     return nodes.length === 4 && nodes.every(({ role }) => role !== undefined);
   });
