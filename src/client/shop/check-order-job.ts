@@ -50,7 +50,7 @@ export function requireJob(job: AnyJob, call: string): void {
       `${call} takes a job, not a workflow`,
       'Subscribe a job whose handler starts the workflow.',
     );
-  if (!isObject(job) || job.input === undefined)
+  if (!isObject(job) || job.input === undefined || typeof job.name !== 'string')
     throw wrongArgument(
       job,
       'the result of defineJob()',
