@@ -1,5 +1,6 @@
 import { Queue } from '../../lib/base/queue.ts';
 import { type Call, isForAnyNode, isLive, isRenewal } from './call.ts';
+import { SINGLE } from './renewal-order.ts';
 
 /** Sends or fails the first calls of a queue. Returns false if they must wait. */
 type Send = (queue: Queue<Call>, first: Call, nowMs: number) => boolean;
@@ -7,7 +8,12 @@ type Send = (queue: Queue<Call>, first: Call, nowMs: number) => boolean;
 /** The calls that wait for an in-flight slot. Their queues take turns, so that neither reads, writes nor renewals starve. */
 export class CallQueues {
   readonly writes: Queue<Call> = new Queue();
-  readonly renewals: Queue<Call> = new Queue();
+  readonly #renewals = new Queue<Call>();
+  /** An application can make any number of these. They must not delay the renewals that keep its locks and leases. */
+  readonly #singleRenewals = new Queue<Call>();
+  readonly renewals: readonly Queue<Call>[] = [this.#renewals, this.#singleRenewals];
+  /** The queues of the commands that need a session. */
+  readonly sessionCommands: readonly Queue<Call>[] = [this.writes, ...this.renewals];
   /** Commands that open, renew or close the session. A renewal may need them, so they do not wait behind reads. */
   readonly #session = new Queue<Call>();
   readonly #toLeader = new Queue<Call>();
@@ -16,8 +22,7 @@ export class CallQueues {
     this.#toAny,
     this.#toLeader,
     this.#session,
-    this.writes,
-    this.renewals,
+    ...this.sessionCommands,
   ];
   readonly #send: Send;
   #nextQueue = 0;
@@ -35,9 +40,10 @@ export class CallQueues {
   }
 
   of(call: Call): Queue<Call> {
-    if (call.kind === 'session-command') return isRenewal(call) ? this.renewals : this.writes;
     if (call.kind === 'command') return this.#session;
-    return isForAnyNode(call) ? this.#toAny : this.#toLeader;
+    if (call.kind !== 'session-command') return isForAnyNode(call) ? this.#toAny : this.#toLeader;
+    if (!isRenewal(call)) return this.writes;
+    return SINGLE in (call.body as object) ? this.#singleRenewals : this.#renewals;
   }
 
   /** Puts calls that are retried before all new ones, in the order in which they were made. */
@@ -60,7 +66,7 @@ export class CallQueues {
 
   /** Gives the next queue its turn. Returns false if none can send. */
   sendNext(nowMs: number): boolean {
-    if (this.#renewalTurns > 0 && this.#sendFrom(this.renewals, nowMs)) {
+    if (this.#renewalTurns > 0 && this.renewals.some((queue) => this.#sendFrom(queue, nowMs))) {
       this.#renewalTurns--;
       return true;
     }
@@ -81,7 +87,8 @@ export class CallQueues {
     // Renewals may overtake writes, but not the reverse: a release or an acknowledgement must stay behind the renewals
     // that were made before it.
     const isNewWrite = queue === this.writes && first.request === 0;
-    if (isNewWrite && (this.renewals.peek()?.startMs ?? Infinity) <= first.startMs) return false;
+    if (isNewWrite && this.renewals.some((each) => (each.peek()?.startMs ?? Infinity) <= first.startMs))
+      return false;
     return this.#send(queue, first, nowMs);
   }
 }

@@ -3,6 +3,8 @@ import { MultiMap } from '../../lib/base/multi-map.ts';
 
 /** Marks a renewal that must not overtake queued calls. Symbols are not encoded, so no node sees it. */
 export const IN_ORDER: unique symbol = Symbol('in order');
+/** Marks a renewal that the application has asked for, and that shares its command with no other. */
+export const SINGLE: unique symbol = Symbol('single');
 
 /**
  * The pending commands that keep their order, by their subject, such as a lease. A renewal overtakes them only if all

@@ -13,7 +13,7 @@ import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
 import { READ_OPTIONS, WAIT_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
-import { keepInOrder, RenewalOrder } from '../calls/renewal-order.ts';
+import { keepInOrder, RenewalOrder, SINGLE } from '../calls/renewal-order.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -202,11 +202,15 @@ export class LeasesClient {
       return expectKind(await this.#sendTracked(encoded, command, options), 'kept-alive').ttlsMs;
     }
     const isUsual = Object.keys(options).length === 0;
-    return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options);
+    return isUsual ? [await this.#renewals.add(id)] : this.#keepAlive([id], options, { [SINGLE]: true });
   }
 
-  async #keepAlive(ids: readonly LeaseId[], options: CallOptions): Promise<readonly number[]> {
-    const command = { kind: 'keep-alive', ids: ids.map(toLeaseId) } as const;
+  async #keepAlive(
+    ids: readonly LeaseId[],
+    options: CallOptions,
+    mark?: { readonly [SINGLE]: true },
+  ): Promise<readonly number[]> {
+    const command = { kind: 'keep-alive', ids: ids.map(toLeaseId), ...mark } as const;
     return expectKind((await this.#machine.command(command, options)).result, 'kept-alive').ttlsMs;
   }
 }
