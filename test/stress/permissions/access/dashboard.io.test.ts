@@ -38,6 +38,7 @@ const VIEWS: Readonly<Record<string, readonly [query: string, served: string]>> 
   services: ['service=web', MARKER],
   routes: ['', MARKER],
   traffic: ['', '"reporter"'],
+  clients: ['', '"silent":[]'],
   configuration: ['revision=1', MARKER],
   collections: ['collection=items', MARKER],
   jobs: ['queue=double', '"private"'],
