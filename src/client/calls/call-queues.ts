@@ -84,11 +84,17 @@ export class CallQueues {
   #sendFrom(queue: Queue<Call>, nowMs: number): boolean {
     const first = queue.peek();
     if (first === undefined) return false;
-    // Renewals may overtake writes, but not the reverse: a release or an acknowledgement must stay behind the renewals
-    // that were made before it.
-    const isNewWrite = queue === this.writes && first.request === 0;
-    if (isNewWrite && this.renewals.some((each) => (each.peek()?.startMs ?? Infinity) <= first.startMs))
-      return false;
+    if (first.request === 0 && this.#followsRenewal(queue, first)) return false;
     return this.#send(queue, first, nowMs);
+  }
+
+  /**
+   * Renewals may overtake writes, and automatic ones the application's own, but not the reverse: a release, an
+   * acknowledgement or a reported status must stay behind the renewals that were made before it.
+   */
+  #followsRenewal(queue: Queue<Call>, { startMs }: Call): boolean {
+    const hasEarlier = (renewals: Queue<Call>): boolean => (renewals.peek()?.startMs ?? Infinity) <= startMs;
+    if (queue === this.writes) return this.renewals.some(hasEarlier);
+    return queue === this.#singleRenewals && hasEarlier(this.#renewals);
   }
 }

@@ -87,6 +87,18 @@ test('a report does not overtake an earlier status', async () => {
   expect(await client.registry.lookup('s')).toMatchObject([{ status: 'passing' }]);
 });
 
+test('a report does not overtake an earlier automatic heartbeat', async () => {
+  const { registry } = (await setUp(1, { inFlightMax: 1 })).client;
+  const registrations = await Promise.all(
+    Array.from('abcdefgh', (id) => registry.register({ ...INSTANCE, id })),
+  );
+  await Promise.all([
+    ...registrations.map((each) => each.sendHeartbeat()),
+    registrations.at(-1)!.report('critical'),
+  ]);
+  expect((await registry.lookup('s')).at(-1)).toMatchObject({ id: 'h', status: 'critical' });
+});
+
 test('a pending report does not register a closed instance again', async () => {
   const { registry } = (await setUp(1)).client;
   const registration = await registry.register(INSTANCE);

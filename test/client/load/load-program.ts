@@ -11,7 +11,16 @@ export interface Part {
   readonly count: number;
   readonly width?: number;
   readonly atMs?: number;
-  readonly call?: 'put' | 'fenced put' | 'get' | 'keep-alive' | 'grant' | 'progress';
+  readonly call?:
+    | 'put'
+    | 'fenced put'
+    | 'get'
+    | 'keep-alive'
+    | 'heartbeat'
+    | 'report'
+    | 'extend'
+    | 'grant'
+    | 'progress';
   readonly valueBytes?: number;
   readonly timeoutMs?: number;
   /** Gives each call an `AbortSignal.timeout`. */

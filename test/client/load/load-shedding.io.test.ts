@@ -126,14 +126,16 @@ test('renewals pass a full queue, and get half of the slots beside batches', asy
   expect(longestMs(last)).toBeLessThan(1_500);
 });
 
-test("a backlog of the application's own renewals costs it no lock or lease", async () => {
-  const { first, durationMs } = await run(
-    [{ shape: 'burst', call: 'keep-alive', count: 1_000, timeoutMs: 600_000 }],
-    { inFlightMax: 2 },
-  );
-  expect(failures(first)).toEqual([]);
-  expect(durationMs).toBeGreaterThan(40_000);
-});
+test.for(['keep-alive', 'heartbeat', 'report', 'extend'] as const)(
+  "a backlog of the application's own %s calls costs it no lock or lease",
+  async (call) => {
+    const { first, durationMs } = await run([{ shape: 'burst', call, count: 1_000, timeoutMs: 600_000 }], {
+      inFlightMax: 2,
+    });
+    expect(failures(first)).toEqual([]);
+    expect(durationMs).toBeGreaterThan(40_000);
+  },
+);
 
 test('an overload is also shed if its deadlines are signals, but calls without one are still sent', async () => {
   const { first, last } = await run([

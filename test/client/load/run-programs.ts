@@ -37,8 +37,9 @@ async function runProgram(program: LoadProgram, cluster: VirtualCluster): Promis
   const lost: string[] = [];
   const held = await client.locks.mutex('import').lock({ ttlMs: TTL_MS });
   const lease = await client.leases.grant({ ttlMs: TTL_MS, ...SETUP });
-  await register(client, () => lost.push('registration'));
+  const registration = await register(client, () => lost.push('registration'));
   const job = await startJob(client, cluster, () => lost.push('job'));
+  const message = program.parts.some(({ call }) => call === 'extend') ? await receive(client) : undefined;
   injectFaults(program, cluster);
 
   const zeroMs = performance.now();
@@ -55,6 +56,9 @@ async function runProgram(program: LoadProgram, cluster: VirtualCluster): Promis
         'fenced put': () => client.kv.put('key', value, { ...options(), fence: held.fence }),
         get: () => client.kv.get('key', options()),
         'keep-alive': () => client.leases.keepAlive(lease.id, options()),
+        heartbeat: () => client.registry.heartbeat(registration.service, registration.id, options()),
+        report: () => registration.report('passing', options()),
+        extend: () => message!.extend(600_000, options()),
         grant: () => client.leases.grant({ ttlMs: TTL_MS, ...options() }),
         progress: () => job.run.progress('done'),
       }[call];
@@ -102,11 +106,17 @@ async function outcomeOf(send: () => Promise<unknown>, zeroMs: number): Promise<
   };
 }
 
-async function register({ registry }: Client, onLost: () => void): Promise<void> {
+async function register({ registry }: Client, onLost: () => void) {
   void (async () => {
     for await (const { kind } of registry.watch()) if (kind === 'critical') onLost();
   })();
-  await registry.register({ service: 'importer', address: '10.0.0.1', port: 80, ttlMs: TTL_MS }, SETUP);
+  return registry.register({ service: 'importer', address: '10.0.0.1', port: 80, ttlMs: TTL_MS }, SETUP);
+}
+
+async function receive(client: Client) {
+  const queue = client.queue('mail');
+  await queue.send('hello', SETUP);
+  return (await queue.receive({ finishMs: 600_000 }))[0];
 }
 
 /** Resolves once the client runs a job. Another client waits for its redelivery. */
