@@ -13,6 +13,7 @@ import { type ConsulAgent, ConsulFixture } from './consul-fixture.ts';
 /** A minus stands for a step that is off. */
 const EXAMPLES = [
   'outage kill',
+  'outage -remove kill',
   'outage register service failure kill',
   'drain outage -register kill',
   'outage register drain -register kill',

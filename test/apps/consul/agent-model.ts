@@ -136,13 +136,20 @@ class AgentModel {
   async #startAgent(): Promise<void> {
     this.#isReadOnly = this.#is.outage;
     this.agent = await this.#fixture.agent({ directory: this.#directory });
-    await this.agent.until('/v1/agent/services', ({ text }) => text.includes('"db"'));
+    // In an outage, the list fails if the copy does not show that callers may see each of its services.
+    const isListUnknown = this.#is.outage && !this.#is.remove && !(await this.#hasInCatalogCopy('web'));
+    const path = isListUnknown ? '/v1/agent/service/db' : '/v1/agent/services';
+    await this.agent.until(path, ({ status, text }) => status === 200 && text.includes('"db"'));
   }
 
   /** An agent that starts in an outage shows only the services of this copy, which it saves once a second. */
   async #waitForCatalogCopy(): Promise<void> {
-    const path = join(this.#directory, 'catalog.json');
-    await until(path, async () => (await readFile(path, 'utf8').catch(() => '')).includes('"db"'));
+    await until('db in the copy of the catalog', () => this.#hasInCatalogCopy('db'));
+  }
+
+  async #hasInCatalogCopy(service: string): Promise<boolean> {
+    const text = await readFile(join(this.#directory, 'catalog.json'), 'utf8').catch(() => '');
+    return text.includes(`"${service}"`);
   }
 
   async #toggle(kind: 'drain' | 'failure' | 'service' | 'host', isOn: boolean): Promise<void> {
