@@ -64,6 +64,12 @@ test('an instance is stopped only if the others can carry the load', async () =>
   );
 });
 
+test('no instance is stopped in the second in which a new load begins', () => {
+  const { atS } = follow((second) => (second < 100 ? 3 : 0.1), 600)[1]!;
+  const changes = follow((second) => (second < 100 || second >= atS ? 3 : 0.1), atS + 1);
+  expect(changes.map(({ count }) => count)).toEqual([4]);
+});
+
 function isEnough(load: number, seconds: number): boolean {
   const counting = new Autoscaler({ min: 1, max: 8 });
   for (let atS = 0; atS < seconds; atS++) counting.next(atS * 1_000, [load]);

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { LocalProcess } from '../../../cluster/local-process.ts';
 import { programPath, spawnProcess } from '../../../cluster/spawn-process.ts';
+import { isInNetworkNamespace } from '../faults/network-namespace.ts';
 
 export interface StandaloneNodeOptions {
   /** Directory that holds the node's data directory `data` and its log. */
@@ -26,8 +27,12 @@ export class StandaloneNode implements AsyncDisposable {
         title,
         command: [...command, '--address', address, ...flags],
         logPath,
-        // This node has no certificate.
-        environment: { ...process.env, KVORUM_CA: undefined },
+        // This node has no certificate, and in a private network namespace it listens beyond loopback.
+        environment: {
+          ...process.env,
+          KVORUM_CA: undefined,
+          KVORUM_TRUSTED_NETWORK: String(isInNetworkNamespace()),
+        },
       }),
     );
     process.on('exit', this.#onExit);
