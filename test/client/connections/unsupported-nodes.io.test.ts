@@ -13,8 +13,8 @@ import { ScriptedCluster } from '../scripted-cluster.ts';
 
 const REFUSAL = {
   code: 'CONFIG_INVALID',
-  message: expect.stringContaining('older than release 0.23'),
-  advice: expect.stringMatching(/Stop all nodes.*first upgrade them to 0\.23.*client of their release/),
+  message: expect.stringContaining('older than release 0.24'),
+  advice: expect.stringMatching(/Stop all nodes.*first upgrade them to 0\.24.*client of their release/),
 };
 
 async function start(size: number, protocol: number | undefined): Promise<ScriptedCluster> {

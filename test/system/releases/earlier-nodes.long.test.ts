@@ -28,7 +28,7 @@ test.each(REFUSED)(
     const error = await client.kv.put('new', '').catch((error: unknown) => error);
     expect(error).toMatchObject({ code: 'CONFIG_INVALID', outcome: 'not-applied' });
     const { message, advice } = error as StoreError;
-    expect(`${message} ${advice}`).toMatch(/0\.23.*stop all/is);
+    expect(`${message} ${advice}`).toMatch(/0\.24.*stop all/is);
 
     local.program = undefined;
     await local.stop([3]);

@@ -27,6 +27,7 @@ const RELEASED = [
   { commit: '02b9d67a', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '5a7382eb5', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '5b8bd1399', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '65163e20e', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

@@ -31,31 +31,7 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [
-  {
-    test: 'a listing whose revision is compacted three times warns, unless the revision was typed',
-    failure: 'as-typed.io.test.ts:64:',
-    entry: 'loses its revision in each of three attempts',
-  },
-  {
-    test: 'a cluster that is not yet upgraded is not exported, since its TTLs would be lost',
-    failure: 'exported-ttls.io.test.ts:56:',
-  },
-  ...[
-    ['a gateway continues after its log output breaks: | head -n 1', 'start.io.test.ts:68:'],
-    ['a gateway continues after its log output breaks: > /dev/full', 'start.io.test.ts:68:'],
-    ['a key that is missing from the environment is reported at startup', 'start.io.test.ts:90:'],
-  ].map(([test = '', failure = '']) => ({ test, failure, entry: 'A gateway on loopback no longer serves' })),
-  {
-    test: 'the upgrade check names the jobs with steps on any page, but no run of a workflow',
-    failure: 'upgrade-check.io.test.ts:92:',
-  },
-  {
-    test: 'a dead letter with steps is only a note of the upgrade check',
-    failure: 'upgrade-check.io.test.ts:116:',
-    entry: 'including dead letters',
-  },
-];
+const CHANGES: readonly Change[] = [];
 
 /**
  * Removes races from that release's tests, and updates reworded messages or takes the changelog's steps where a failure would hide a test's other

@@ -14,6 +14,7 @@ import {
   PROTOCOL_20,
   PROTOCOL_21,
   PROTOCOL_22,
+  PROTOCOL_23,
 } from '../../support/protocols.ts';
 
 /** A released commit that users may be running. */
@@ -44,6 +45,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '02b9d67a', number: '0.21.0', protocol: PROTOCOL_20 },
   { commit: '5a7382eb5', number: '0.22.0', protocol: PROTOCOL_21 },
   { commit: '5b8bd1399', number: '0.23.0', protocol: PROTOCOL_22 },
+  { commit: '65163e20e', number: '0.24.0', protocol: PROTOCOL_23 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */

@@ -5,13 +5,13 @@ import { connect } from '../../../src/client/client.ts';
 import type * as kvorum from '../../../src/index.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
-import { PROTOCOL_11, PROTOCOL_21 } from '../../support/protocols.ts';
+import { PROTOCOL_11, PROTOCOL_22 } from '../../support/protocols.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { RELEASES } from './releases.ts';
 import { reach, startRelease, upgradeAllAtOnce } from './upgrade-steps.ts';
 
 const TESTED = RELEASES.filter(
-  ({ protocol }) => IS_THOROUGH || [PROTOCOL_11, PROTOCOL_21].includes(protocol),
+  ({ protocol }) => IS_THOROUGH || [PROTOCOL_11, PROTOCOL_22].includes(protocol),
 );
 const ANN = { name: 'ann', email: 'ann@example.org', password: 'correct horse' };
 const API = { service: 'api', id: 'a1', address: '10.0.0.9', port: 80, ttlMs: 3_600_000 };

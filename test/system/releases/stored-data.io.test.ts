@@ -106,6 +106,7 @@ test.each([
   ['02b9d67a', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['5a7382eb5', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['5b8bd1399', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['65163e20e', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -201,6 +202,7 @@ test.each([
   '02b9d67a',
   '5a7382eb5',
   '5b8bd1399',
+  '65163e20e',
 ])('a node continues with the batches, collections and jobs with steps that %s stored', async (commit) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -223,6 +225,7 @@ test.each([
   '02b9d67a',
   '5a7382eb5',
   '5b8bd1399',
+  '65163e20e',
 ])('a restore replays the log segments that %s shipped', async (commit) => {
   const directory = join(temporaryDirectory(), 'data');
   const restored = await run([

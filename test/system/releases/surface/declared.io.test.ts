@@ -23,21 +23,9 @@ type CreateProgram = (word: string) => Promise<Command>;
 type Statuses = Readonly<Record<string, number>>;
 
 /** What this release has removed on purpose. Empty these lists with each release. */
-const REMOVED_EXPORTS: readonly string[] = [
-  "kvorum type AlarmKind: 'unprotected'",
-  "kvorum type ErrorCode: 'UNPROTECTED'",
-  'kvorum value ERROR_FACTS: UNPROTECTED',
-];
-const REMOVED_COMMANDS: readonly string[] = ['kvorum status upgrade check', 'kvorum upgrade check'].flatMap(
-  (command) =>
-    ['$KVORUM_TRUSTED_NETWORK', '--trusted-network', '--trusted-network='].map(
-      (input) => `${command}: ${input}`,
-    ),
-);
-const REMOVED_CODES: readonly string[] = [
-  'command exits with 5: UNPROTECTED',
-  'node exits with 1: UNPROTECTED',
-];
+const REMOVED_EXPORTS: readonly string[] = [];
+const REMOVED_COMMANDS: readonly string[] = [];
+const REMOVED_CODES: readonly string[] = [];
 
 test('every released export remains, with its members', async () => {
   await recordOnRequest('exports', async (build) => exportsOf(await compiled(build)));

@@ -176,10 +176,10 @@ test('`queue work` says why it dead-letters a job with steps', async () => {
 });
 
 test.each([
-  ['CONFIG_INVALID', 'node 2: the node is older than release 0.23'],
+  ['CONFIG_INVALID', 'node 2: the node is older than release 0.24'],
   ['UNREACHABLE', 'node 2 does not respond'],
 ] as const)('the upgrade check describes a member whose status fails with %s', (code, detail) => {
-  const error = new StoreError(code, 'the node is older than release 0.23');
+  const error = new StoreError(code, 'the node is older than release 0.24');
   const member = { id: 2, address: 'b:1', incarnation: 'i', role: 'voter', progress: undefined } as const;
   const [members] = upgradeChecks([{ endpoint: 'b:1', nodeId: 2, error }], [member]);
   expect(members).toEqual({ check: 'members', state: 'wait', detail });
