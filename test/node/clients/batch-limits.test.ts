@@ -3,14 +3,13 @@ import { batchLimitsOf } from '../../../src/node/clients/batch-limits.ts';
 import { nodeConfig } from '../../../src/node/config.ts';
 
 test.each([
-  { protocol: 23, limits: {}, batchMax: 128, largeBatchMax: 1_024 },
-  { protocol: 22, limits: {}, batchMax: 128, largeBatchMax: undefined },
-  { protocol: 23, limits: { commandsPerTurnMax: 16 }, batchMax: 16, largeBatchMax: 128 },
-  { protocol: 23, limits: { commandsPerTurnMax: 512 }, batchMax: 128, largeBatchMax: 1_024 },
-  { protocol: 23, limits: { requestsInFlightMax: 50 }, batchMax: 50, largeBatchMax: undefined },
-])('protocol $protocol and the limits $limits allow $batchMax and $largeBatchMax writes', (row) => {
-  const { protocol, limits, ...offered } = row;
+  { limits: {}, batchMax: 128, largeBatchMax: 1_024 },
+  { limits: { commandsPerTurnMax: 16 }, batchMax: 16, largeBatchMax: 128 },
+  { limits: { commandsPerTurnMax: 512 }, batchMax: 128, largeBatchMax: 1_024 },
+  { limits: { requestsInFlightMax: 50 }, batchMax: 50, largeBatchMax: undefined },
+])('the limits $limits allow $batchMax and $largeBatchMax writes', (row) => {
+  const { limits, ...offered } = row;
   const members = [{ id: 1, address: '127.0.0.1:1' }];
   const config = nodeConfig({ id: 1, clusterId: 'test', directory: 'unused', members, limits });
-  expect(batchLimitsOf(config.limits, protocol)).toEqual(offered);
+  expect(batchLimitsOf(config.limits)).toEqual(offered);
 });
