@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
 import type { Input } from '../../src/core/replica/shared/input.ts';
 import { SerialLoadDetector } from '../../src/node/serial-load-detector.ts';
 
@@ -29,6 +30,15 @@ test('the load no longer counts as serial after a turn with two requests', () =>
   expect(lone.isSerial).toBe(false);
   for (const inputs of FEW) lone.turn(inputs);
   expect(lone.isSerial).toBe(true);
+});
+
+test.each([
+  { writes: 32, isSerial: true },
+  { writes: 33, isSerial: false },
+])('whether a batch of $writes writes counts as one request: $isSerial', ({ writes, isSerial }) => {
+  const body = packBatch(Array.from({ length: writes }, () => ({ kind: 'delete', key: 'a' }) as const));
+  const batch: Input = { ...COMMAND, command: { machine: 'kv', session: undefined, body } };
+  expect(after(...FEW, [batch]).isSerial).toBe(isSerial);
 });
 
 test('all messages from a leader in one turn count as one request', () => {

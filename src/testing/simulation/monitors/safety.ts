@@ -152,6 +152,7 @@ export class Safety {
     this.#spareReplacement.turned(turn);
     const loudness = this.#quiet.classify(raft, inputs, output);
     if (loudness === 'quiet') return;
+    if (node.replica?.needsTick === true) this.#coverage.count('thrifty read round');
     for (const { from, what } of output.contradictions) {
       claim(false, 'sound nodes contradict nobody', () => `node ${from} to node ${node.id}: ${what}`);
     }

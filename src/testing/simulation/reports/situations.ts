@@ -101,6 +101,8 @@ export const SITUATIONS: readonly string[] = [
   'watch resumed',
   'watches notified together',
   'query held to the reference',
+  'acknowledgement without a turn',
+  'thrifty read round',
   'query answered after later entries were applied',
   'read answered by a leader with a lease',
   'linearizable read answered by a node that does not lead',

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { allocateBuffer } from '../../../src/lib/base/buffer-pool.ts';
-import { MessageWriter, withScratch } from '../../../src/node/transport/message-writer.ts';
+import { MessageWriter, withScratch } from '../../../src/lib/process/message-writer.ts';
 import { until } from '../../support/until.ts';
 
 const SIDES = ['client', 'server'] as const;
