@@ -20,6 +20,7 @@ import type { Row } from '../../../records/record-table.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import type { At } from '../../framework/machine.ts';
 import { clearTombstone } from '../../store/history/tombstones.ts';
+import { putRow, writePutRow } from '../../store/keys/kv-events.ts';
 import { ROW_BYTES } from '../../store/keys/kv-records.ts';
 import { KV, type KvLife, type KvResult } from '../../store/keys/kv-types.ts';
 import type { BatchReader } from './batch-requests.ts';
@@ -32,8 +33,9 @@ const VALUE_BYTES_MAX = 12 * 1024;
 
 /** Sizes by `sizeOf`, without the events, the key, the value and the replaced record. */
 export const REVISION_BYTES: number = sizeOf([KV, []]);
-const CREATING_BYTES = sizeOf(['put', '', [0, 0, 0, 0]]);
-const REPLACING_BYTES = sizeOf(['put', '', [0, 0, 0, 0, 0]]);
+const NUMBERS = { createRevision: 0, version: 0 };
+const CREATING_BYTES = sizeOf(['put', '', putRow(NUMBERS, 0, 0, undefined, undefined)]);
+const REPLACING_BYTES = sizeOf(['put', '', putRow(NUMBERS, 0, 0, undefined, [])]) - sizeOf([]);
 const DEADLINE_BYTES = sizeOf(0);
 
 const cursor = new MsgpackCursor();
@@ -148,13 +150,9 @@ function endCreatingEvent(
   deleted: number,
   deadlineMs?: number,
 ): PutResult {
-  out.writeArray(deadlineMs === undefined ? 4 : 5);
-  out.writeNumber(revision);
-  out.writeNumber(1);
-  out.writeNumber(deleted);
-  out.writeNumber(valueLength);
-  if (deadlineMs !== undefined) out.writeNumber(deadlineMs);
-  return { kind: 'put', revision, createRevision: revision, version: 1 };
+  const result = { kind: 'put', revision, createRevision: revision, version: 1 } as const;
+  writePutRow(out, putRow<number, never>(result, deleted, valueLength, deadlineMs, undefined));
+  return result;
 }
 
 /** Writes the part of an event after its key, for a key that exists. */
@@ -163,21 +161,16 @@ function endReplacingEvent(
   revision: number,
   valueLength: number,
   replaced: ByteRange,
-  deadlineMs = 0,
+  deadlineMs?: number,
 ): PutResult {
   cursor.seek(replaced).readArrayLength();
   const createRevision = cursor.readNumber();
   const previousRevision = cursor.readNumber();
   const version = cursor.readMagnitude() + 1;
   assert(previousRevision < revision, 'revisions of a key rise');
-  out.writeArray(6);
-  out.writeNumber(createRevision);
-  out.writeNumber(version);
-  out.writeNumber(previousRevision);
-  out.writeNumber(valueLength);
-  out.writeNumber(deadlineMs);
-  out.writeEncoded(replaced.bytes.subarray(replaced.from, replaced.to));
-  return { kind: 'put', revision, createRevision, version };
+  const result = { kind: 'put', revision, createRevision, version } as const;
+  writePutRow(out, putRow(result, previousRevision, valueLength, deadlineMs, replaced));
+  return result;
 }
 
 /** Returns the number of bytes that `writeRecord` writes. */

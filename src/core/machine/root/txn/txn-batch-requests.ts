@@ -4,9 +4,10 @@
  */
 
 import { isBinary } from '../../../../lib/base/binary-string.ts';
+import { isObject } from '../../../../lib/base/is-object.ts';
 import { encodedNumberLength, MsgpackCursor } from '../../../../lib/base/msgpack-cursor.ts';
 import type { KvPut, KvResult } from '../../store/keys/kv-types.ts';
-import { isBatchWrite } from '../../store/kv/kv-requests.ts';
+import { isBatchWrite, isPlainPut } from '../../store/kv/kv-requests.ts';
 import { packBatch, unpackBatch } from '../batch/batch-requests.ts';
 import {
   type BatchTxnDone,
@@ -30,11 +31,9 @@ export function packTxn(body: unknown): unknown {
 
 /** An invalid put stays out of a batch, so that the node's error names it. */
 function isSmallPut(operation: unknown): operation is KvPut {
-  const { kind, key } = (operation ?? {}) as Partial<KvPut>;
-  if (kind !== 'put' || typeof key !== 'string' || key === '' || !isBinary(key)) return false;
-  let fields = 0;
-  for (const _ in operation as KvPut) fields++;
-  return fields === 3 && isBatchWrite(operation as KvPut);
+  if (!isObject(operation) || !isPlainPut(operation)) return false;
+  const { key } = operation;
+  return typeof key === 'string' && key !== '' && isBinary(key) && isBatchWrite(operation);
 }
 
 /** Returns a parsed transaction with its batch, if it has one, as the operations of `success`. */

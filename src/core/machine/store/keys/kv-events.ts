@@ -7,20 +7,22 @@
  * `history/event-values.ts`.
  */
 
+import type { ByteRange } from '../../../../lib/base/byte-range.ts';
+import type { MsgpackCursor } from '../../../../lib/base/msgpack-cursor.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { fromKvRow, type KvRow } from './kv-records.ts';
 import type { KvDeleteEvent, KvLife, KvPutEvent, KvRecord } from './kv-types.ts';
 
-type PutRow = readonly [
+type PutRow<Life = KvLife, Replaced = KvRow> = readonly [
   createRevision: number,
   version: number,
   previousRevision: number,
   valueBytes: number,
   /** Absent or 0 if the key never expires. */
-  life?: KvLife,
+  life?: Life | 0,
   /** Record that the put replaced. */
-  replaced?: KvRow,
+  replaced?: Replaced,
 ];
 type DeleteRow = readonly [
   createRevision: number,
@@ -41,14 +43,32 @@ export function putEvent(
   at: At,
 ): MachineEvent {
   if (AppliedAt.epoch(at) === undefined) return { kind: 'put', key, value: record };
-  const { createRevision, version, value, life } = record;
-  const { length } = value;
-  if (replaced !== undefined) {
-    const whole: PutRow = [createRevision, version, previousRevision, length, life ?? 0, replaced];
-    return { kind: 'put', key, value: whole };
+  const { value, life } = record;
+  return { kind: 'put', key, value: putRow(record, previousRevision, value.length, life, replaced) };
+}
+
+/** Returns the value of a put's event. The fast path of `put-encoding.ts` passes the replaced record in its encoded form. */
+export function putRow<Life, Replaced>(
+  { createRevision, version }: Pick<KvRecord, 'createRevision' | 'version'>,
+  previousRevision: number,
+  valueBytes: number,
+  life: Life | undefined,
+  replaced: Replaced | undefined,
+): PutRow<Life, Replaced> {
+  if (replaced !== undefined)
+    return [createRevision, version, previousRevision, valueBytes, life ?? 0, replaced];
+  return life === undefined
+    ? [createRevision, version, previousRevision, valueBytes]
+    : [createRevision, version, previousRevision, valueBytes, life];
+}
+
+/** Writes a result of `putRow` as the codec would. It copies the replaced record, which is encoded already. */
+export function writePutRow(out: MsgpackCursor, row: PutRow<number, ByteRange>): void {
+  out.writeArray(row.length);
+  for (const field of row) {
+    if (typeof field === 'object') out.writeEncoded(field.bytes.subarray(field.from, field.to));
+    else out.writeNumber(field ?? 0);
   }
-  const row: PutRow = [createRevision, version, previousRevision, length];
-  return { kind: 'put', key, value: life === undefined ? row : [...row, life] };
 }
 
 /** Returns the event for a key that was deleted or has expired. */
