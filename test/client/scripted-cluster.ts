@@ -12,11 +12,17 @@ import type {
   RequestRefusal,
   WriteRefusal,
 } from '../../src/core/machine/root/batch/batch-requests.ts';
+import {
+  isBatchGet,
+  isValidGetBatch,
+  packEntry,
+} from '../../src/core/machine/root/batch/get-batch-requests.ts';
 import { bodyForLog } from '../../src/core/machine/root/body-for-log.ts';
 import { isBatch } from '../../src/core/machine/root/built-in-requests.ts';
 import { createRoot } from '../../src/core/machine/root/root.ts';
 import { openSessions } from '../../src/core/machine/root/state-metrics.ts';
 import { isDryRun } from '../../src/core/machine/root/versions/machines-requests.ts';
+import type { KvEntry } from '../../src/core/machine/store/keys/kv-types.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
@@ -100,6 +106,10 @@ export class ScriptedCluster {
   fault: (frame: ClientFrame, node: number) => Fault | undefined = () => undefined;
   /** Refuses a write of keys before it enters the log, whether it is sent alone or in a batch. */
   refuseWrite: (write: BatchWrite) => WriteRefusal | undefined = () => undefined;
+  /** Denies a get. A batch omits that get, as a node's does. */
+  deniesGet: (key: string) => boolean = () => false;
+  /** Number of a batch's gets that fit into its reply. */
+  getsPerReply = Infinity;
   /** Log time in ms. */
   timeMs = 0;
   /** The leader's wall clock in ms since 1970. */
@@ -147,10 +157,12 @@ export class ScriptedCluster {
 
   /** Returns the number of puts of the key that took effect. */
   version(key: string): number {
-    const { result } = this.#root.query(this.#tree, 'kv', { kind: 'get', key }) as {
-      readonly result: { readonly entry?: { readonly version: number } };
-    };
-    return result.entry?.version ?? 0;
+    return this.#entry(key)?.version ?? 0;
+  }
+
+  #entry(key: string): KvEntry | undefined {
+    const outcome = this.#root.query(this.#tree, 'kv', { kind: 'get', key });
+    return (outcome as { readonly result: { readonly entry?: KvEntry } }).result.entry;
   }
 
   get sessions(): number {
@@ -193,7 +205,13 @@ export class ScriptedCluster {
   }
 
   query(frame: QueryFrame): ServerFrame {
-    const { request, machine } = frame;
+    const { request, machine, body } = frame;
+    if (isValidGetBatch(machine, body)) {
+      const keys = body.keys.slice(0, this.getsPerReply);
+      const result = keys.map((key) => (this.deniesGet(key) ? null : packEntry(this.#entry(key))));
+      return { kind: 'result', request, result, revision: this.revision, index: this.#index };
+    }
+    if (isBatchGet(machine, body) && this.deniesGet(body.key)) return refusal(frame, 'DENIED', this.leader);
     const parsed = this.#root.parseQuery(machine, frame.body);
     if (parsed.kind !== 'parsed') return refusal(frame, 'BAD_REQUEST', this.leader, parsed.message);
     if (isDryRun(machine, parsed.value)) {
@@ -334,10 +352,10 @@ export class ScriptedNode {
     if (leader === this.id) this.#asFollower.clear();
   }
 
-  /** Tells every client how many requests it may have in flight, and how many writes in a batch. */
-  reportLoad(inFlightMax: number, batchMax?: number, largeBatchMax?: number): void {
+  /** Tells every client how many requests it may have in flight, and how many writes or gets in a batch. */
+  reportLoad(inFlightMax: number, batchMax?: number, largeBatchMax?: number, getsMax?: number): void {
     for (const socket of this.#server.clients)
-      this.send(socket, { kind: 'load', inFlightMax, batchMax, largeBatchMax });
+      this.send(socket, { kind: 'load', inFlightMax, batchMax, largeBatchMax, getsMax });
   }
 
   /** Ends every watch, as a node does when it loses the quorum. */

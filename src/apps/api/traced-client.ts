@@ -54,6 +54,7 @@ export class TracedClient {
 function tracedChannel(shared: ClusterChannel, request: OpenRequest): ClusterChannel {
   const get = (channel: ClusterChannel, name: keyof ClusterChannel): unknown => {
     if (name === 'command' || name === 'query') return tracedCall(channel, name, request);
+    if (name === 'groupPut') return undefined;
     const member = channel[name];
     return typeof member === 'function' ? member.bind(channel) : member;
   };

@@ -4,11 +4,11 @@ import { BATCH_FIELD_BYTES_MAX } from '../../core/machine/framework/limits.ts';
 import type {
   KvCommand,
   KvExpectation,
-  KvFenced,
-  KvExpiryOptions,
+  KvPut,
   KvQueryRequest,
   KvRangeDetails,
 } from '../../core/machine/store/keys/kv-types.ts';
+import { isPlainPut } from '../../core/machine/store/kv/kv-requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { readFields } from '../../lib/base/read-fields.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
@@ -40,13 +40,10 @@ export function putCommand(
   expect?: KvExpectation,
 ): KvCommand | LazyBody {
   const name = toKey(key);
-  const { previous } = options;
-  const expiry = expiryOptions(options);
+  const fields = putFields(options);
   const make = (): KvCommand => {
-    const command = { kind: 'put', key: name, value: toValue(value) } as const;
-    const put = previous === true ? { ...command, previous } : command;
-    const withExpiry = expiry === undefined ? put : { ...put, ...expiry };
-    return expect === undefined ? withExpiry : { ...withExpiry, expect };
+    const put = { kind: 'put', key: name, value: toValue(value), ...fields } as const;
+    return expect === undefined ? put : { ...put, expect };
   };
   return typeof value === 'string' && value.length > BATCH_FIELD_BYTES_MAX
     ? new LazyBody(name, value, make)
@@ -60,23 +57,28 @@ export function packedPutCommand(
   value: Bytes,
   options: PutOptions,
 ): KvCommand | LazyBody | PackedPut {
-  const isPlain = options.previous !== true && expiryOptions(options) === undefined;
-  return (isPlain ? packer.pack(toKey(key), value) : undefined) ?? putCommand(key, value, options);
+  const put = { kind: 'put', key: toKey(key), value, ...putFields(options) };
+  return (isPlainPut(put) ? packer.pack(put.key, value) : undefined) ?? putCommand(key, value, options);
 }
 
-function expiryOptions({
-  ttlMs,
-  lease,
-  keepTtl,
-  fence,
-}: PutOptions): (KvExpiryOptions & KvFenced) | undefined {
-  if (ttlMs === undefined && lease === undefined && keepTtl !== true && fence === undefined) return undefined;
-  return {
-    ...(fence !== undefined && { fence }),
-    ...(ttlMs !== undefined && { ttlMs }),
-    ...(lease !== undefined && { lease: toLeaseId(typeof lease === 'object' ? lease?.id : lease) }),
-    ...(keepTtl === true && { keepTtl }),
-  };
+/** Packs a put without options. Returns undefined if it is large or invalid; `packedPutCommand` then has its error. */
+export function packValidPut(packer: PutPacker, key: Bytes, value: Bytes): PackedPut | undefined {
+  try {
+    return packer.pack(toKey(key), value);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the options that are fields of a put's command. */
+function putFields({ previous, fence, ttlMs, lease, keepTtl }: PutOptions): Partial<KvPut> {
+  const fields: { -readonly [Name in keyof KvPut]?: KvPut[Name] } = {};
+  if (previous === true) fields.previous = previous;
+  if (fence !== undefined) fields.fence = fence;
+  if (ttlMs !== undefined) fields.ttlMs = ttlMs;
+  if (lease !== undefined) fields.lease = toLeaseId(typeof lease === 'object' ? lease?.id : lease);
+  if (keepTtl === true) fields.keepTtl = keepTtl;
+  return fields;
 }
 
 export function deleteCommand(key: Bytes, options: DeleteOptions): KvCommand & { kind: 'delete' } {

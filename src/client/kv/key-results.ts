@@ -29,6 +29,11 @@ export function asPut(key: Bytes, { result, index }: Reply): PutResult {
   return { kind: 'put', revision, index, createRevision, version, previous: asKeyValue(key, put.previous) };
 }
 
+/** Like `asPut`, for a put without options. Only its missing `previous` would need the key. */
+export function asPlainPut(reply: Reply): PutResult {
+  return asPut('', reply);
+}
+
 export function refusal(reason: KvRefusal): StoreError {
   switch (reason) {
     case 'lease-gone':

@@ -49,13 +49,8 @@ export class RequestQuotas {
     request: { readonly machine: string; readonly body: unknown },
     nowMs: number,
   ): RateLimited | undefined {
-    const tree = this.#records();
-    if (tree === undefined) return undefined;
-    const quotas = readQuotas(tree.space(QUOTAS));
-    // Users whose names start with `*` are exempt: they are the cluster's own nodes and its operator.
-    if (quotas.requests.length === 0 || isSystemUser(user) || !countsTowardsQuota(request)) return undefined;
-    this.#follow(quotas, readAuth(tree.space(AUTH)), nowMs);
-    const buckets = this.#ofUser(tree, user);
+    const buckets = this.#bucketsOf(user, nowMs);
+    if (buckets.length === 0 || !countsTowardsQuota(request)) return undefined;
     const empty = buckets.find((bucket) => !bucket.hasToken(nowMs));
     if (empty === undefined) {
       for (const bucket of buckets) {
@@ -68,6 +63,21 @@ export class RequestQuotas {
     this.#refusals.note(empty.quota, nowMs);
     const message = `the quota of the ${of} ${name} is ${perSecond} requests a second at each node`;
     return { message, retryAfterMs: empty.waitMs };
+  }
+
+  /** Whether a quota applies to a user. */
+  limits(user: string, nowMs: number): boolean {
+    return this.#bucketsOf(user, nowMs).length > 0;
+  }
+
+  #bucketsOf(user: string, nowMs: number): readonly QuotaTokenBucket[] {
+    const tree = this.#records();
+    if (tree === undefined) return [];
+    const quotas = readQuotas(tree.space(QUOTAS));
+    // Users whose names start with `*` are exempt: they are the cluster's own nodes and its operator.
+    if (quotas.requests.length === 0 || isSystemUser(user)) return [];
+    this.#follow(quotas, readAuth(tree.space(AUTH)), nowMs);
+    return this.#ofUser(tree, user);
   }
 
   /** Applies changed quotas. A bucket whose rate is unchanged keeps its tokens. */

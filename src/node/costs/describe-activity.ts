@@ -1,6 +1,7 @@
 /** Names what a request does, and to which data. It runs no code of a custom state machine. */
 
 import { BatchReader } from '../../core/machine/root/batch/batch-requests.ts';
+import { isGetBatch } from '../../core/machine/root/batch/get-batch-requests.ts';
 import { isBatch, isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
 import { kindOf } from '../../core/machine/root/time-limit/time-limit.ts';
 import { TXN, type Txn } from '../../core/machine/root/txn/txn-requests.ts';
@@ -22,12 +23,16 @@ export interface Activity {
   readonly resource?: string | undefined;
 }
 
-/** Describes a batch or a transaction by one of its writes, chosen at random, so that each prefix gets its share. */
+/** Describes a batch or a transaction by one of its items, chosen at random, so that each prefix gets its share. */
 export function describeRequest({ machine, body }: MeteredRequest): Activity {
   if (isBatch(machine, body)) {
     const reader = new BatchReader(body);
     for (let left = Math.floor(Math.random() * body.count); left >= 0; left--) reader.next();
     return describeRequest({ machine, body: reader.item });
+  }
+  if (isGetBatch(machine, body)) {
+    const key = body.keys[Math.floor(Math.random() * body.keys.length)];
+    return describeRequest({ machine, body: { kind: 'get', key } });
   }
   const kind = nameRequest(machine, body);
   if (!isBuiltIn(machine)) return { kind };

@@ -3,10 +3,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { toBinary } from '../../../src/client/bytes.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { DeleteResult, PutResult } from '../../../src/client/kv/key-types.ts';
 import type { KeyValue } from '../../../src/client/kv/key-value.ts';
+import type { ReadOptions } from '../../../src/client/options.ts';
 import type { BatchWrite, WriteRefusal } from '../../../src/core/machine/root/batch/batch-requests.ts';
+import { isGetBatch } from '../../../src/core/machine/root/batch/get-batch-requests.ts';
 import type { KvPut } from '../../../src/core/machine/store/keys/kv-types.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import type { ClientFrame } from '../../../src/wire/frames.ts';
@@ -38,9 +41,24 @@ const putStep = fc.record({
   /** How often a quota refuses the put. */
   refusals: fc.constantFrom(0, 0, 0, 0, 1, 2),
 });
+const getStep = fc.record({
+  kind: fc.constant('get' as const),
+  key,
+  limit,
+  options: fc.constantFrom<ReadOptions>({}, {}, { consistency: 'lease' }, { consistency: 'stale' }),
+});
 const callStep = fc.oneof(
   { arbitrary: putStep, weight: 5 },
-  fc.record({ kind: fc.constantFrom('delete' as const, 'get' as const), key, limit }),
+  getStep,
+  fc.record({ kind: fc.constant('delete' as const), key, limit }),
+);
+/** Consecutive calls that can share a batch of gets, or a group of puts. */
+const callSteps = fc.oneof(
+  fc.array(getStep, { minLength: 2, maxLength: 8 }),
+  fc.array(
+    putStep.map((step) => ({ ...step, limit: undefined, options: {} })),
+    { minLength: 2, maxLength: 8 },
+  ),
 );
 const otherStep = fc.oneof(
   fc.record({ kind: fc.constant('abort' as const), signal }),
@@ -48,21 +66,23 @@ const otherStep = fc.oneof(
     kind: fc.constant('fault' as const),
     fault: fc.constantFrom<Fault>('cut-before', 'cut-after'),
   }),
-  fc.record({ kind: fc.constantFrom('failover' as const, 'time' as const) }),
+  fc.record({ kind: fc.constantFrom('failover' as const, 'time' as const, 'settle' as const) }),
   {
     arbitrary: fc.record({ kind: fc.constant('turns' as const), count: fc.integer({ min: 1, max: 6 }) }),
     weight: 2,
   },
 );
-const program = fc.array(fc.oneof({ arbitrary: callStep, weight: 3 }, otherStep), {
-  maxLength: 60,
-  size: 'max',
-});
+const program = fc
+  .array(fc.oneof({ arbitrary: callStep, weight: 4 }, callSteps, { arbitrary: otherStep, weight: 3 }), {
+    maxLength: 50,
+    size: 'max',
+  })
+  .map((steps) => steps.flat());
 
 type Step = typeof program extends fc.Arbitrary<(infer Item)[]> ? Item : never;
 type CallStep = Extract<Step, { readonly key: string }>;
-/** The node's `inFlightMax`, `batchMax` and `largeBatchMax`. */
-type Load = readonly [inFlightMax: number, batchMax?: number, largeBatchMax?: number];
+/** The node's `inFlightMax`, `batchMax`, `largeBatchMax` and `getsMax`. */
+type Load = readonly [inFlightMax: number, batchMax?: number, largeBatchMax?: number, getsMax?: number];
 
 interface Made {
   readonly step: CallStep;
@@ -92,8 +112,10 @@ class Run {
     this.#cluster = cluster;
     this.#client = client;
     cluster.refuseWrite = (write) => this.#refusalOf(write);
+    cluster.deniesGet = (key) => key === DENIED_KEY;
+    cluster.getsPerReply = 3;
     cluster.fault = (frame, node) => {
-      if (frame.kind === 'command') cluster.node(node).reportLoad(...load);
+      if (frame.kind === 'command' || frame.kind === 'query') cluster.node(node).reportLoad(...load);
       return this.#faultOf(frame, node);
     };
   }
@@ -101,18 +123,22 @@ class Run {
   async play(steps: readonly Step[]): Promise<void> {
     using clock = StoppedClock.ofClients();
     const pending: Promise<void>[] = [];
+    const settle = (): Promise<unknown> => {
+      // A client reconnects only as its clock advances.
+      const ticks = setInterval(() => clock.advance(1), 1);
+      return Promise.all(pending).finally(() => clearInterval(ticks));
+    };
     for (const step of steps) {
       if ('key' in step) pending.push(this.#call(step));
       else if (step.kind === 'fault') this.#faults.push(step.fault);
       else if (step.kind === 'turns') for (let left = step.count; left > 0; left--) await nextTurn();
       else if (step.kind === 'abort') this.#aborts.splice(step.signal, 1, new AbortController())[0]!.abort();
       else if (step.kind === 'time') clock.advance(SHORT_TIMEOUT_MS);
+      else if (step.kind === 'settle') await settle();
       // A node that leads again could refuse one write and accept the next, before its client notices a change.
       else this.#cluster.leader = Math.min(this.#cluster.leader! + 1, this.#cluster.nodes.length);
     }
-    // A client reconnects only as its clock advances.
-    const ticks = setInterval(() => clock.advance(1), 1);
-    await Promise.all(pending).finally(() => clearInterval(ticks));
+    await settle();
     this.#faults.length = 0;
   }
 
@@ -126,13 +152,16 @@ class Run {
     };
     const put = ({ form, filler, options: own }: Extract<Step, { kind: 'put' }>): Promise<PutResult> => {
       const bytes = Buffer.from(valueOf(number, filler));
-      const result = kv.put(step.key, form === 'text' ? String(bytes) : bytes, { ...options, ...own });
+      const all = { ...options, ...own };
+      const value = form === 'text' ? String(bytes) : bytes;
+      const result = kv.put(step.key, value, Object.keys(all).length > 0 ? all : undefined);
       bytes.fill(0);
       return result;
     };
     try {
       if (step.kind === 'put') made.result = await put(step);
-      else made.result = await kv[step.kind](step.key, options);
+      else if (step.kind === 'get') made.result = await kv.get(step.key, { ...options, ...step.options });
+      else made.result = await kv.delete(step.key, options);
       if (step.kind !== 'get') this.#revision = Math.max(this.#revision, (made.result as PutResult).revision);
     } catch (error) {
       made.error = error as StoreError;
@@ -142,8 +171,8 @@ class Run {
   #faultOf(frame: ClientFrame, node: number): Fault | undefined {
     if (frame.kind === 'hello') this.#cut.delete(node);
     if (this.#cut.has(node)) return 'ignore';
-    if (frame.kind !== 'command' || node !== this.#cluster.leader || this.#faults.length === 0)
-      return undefined;
+    const isRequest = frame.kind === 'command' || frame.kind === 'query';
+    if (!isRequest || node !== this.#cluster.leader || this.#faults.length === 0) return undefined;
     this.#cut.add(node);
     return this.#faults.shift();
   }
@@ -161,7 +190,7 @@ class Run {
 
 /** A call fails only for a reason of its own, and its error names its key. */
 function checkError({ step, error }: Made): void {
-  const isDenied = step.key === DENIED_KEY && step.kind !== 'get';
+  const isDenied = step.key === DENIED_KEY;
   if (error === undefined) return expect(isDenied).toBe(false);
   if (error.code !== 'TOO_BUSY') expect(error.message).toContain(`${step.kind} "${step.key}"`);
   if (error.code === 'DENIED') expect(isDenied).toBe(true);
@@ -214,13 +243,28 @@ async function checkEvents(calls: readonly Made[], client: Client, fromRevision:
     // A read sees the key's state at `afterRevision`, or a later one.
     const own = events.filter(({ key }) => key === step.key);
     const since = own.findLastIndex(({ revision }) => revision <= afterRevision);
-    const texts = [
-      undefined,
-      ...own.map((event) => (event.kind === 'put' ? event.entry!.text() : undefined)),
-    ];
-    expect(texts.slice(since + 1)).toContain((result as KeyValue | undefined)?.text());
+    const states = [undefined, ...own.map(({ entry }) => fieldsOf(entry))];
+    expect(states.slice(since + 1)).toContainEqual(fieldsOf(result as KeyValue | undefined));
   });
   checkOrder(calls, applied);
+}
+
+function fieldsOf(entry: KeyValue | undefined): object | undefined {
+  if (entry === undefined) return undefined;
+  const { key, createRevision, modRevision, version, expires } = entry;
+  return { key, text: entry.text(), createRevision, modRevision, version, expires };
+}
+
+/** A batch stays within the node's offer, and no get is sent with another consistency than its caller chose. */
+function checkGets(calls: readonly Made[], cluster: ScriptedCluster, [, , , getsMax = 0]: Load): void {
+  const chosen = calls.flatMap(({ step }) =>
+    step.kind === 'get' ? `${step.options.consistency ?? 'linearizable'} ${toBinary(step.key)}` : [],
+  );
+  for (const { frame } of cluster.seen) {
+    if (frame.kind !== 'query' || !isGetBatch(frame.machine, frame.body)) continue;
+    expect(frame.body.keys.length).toBeLessThanOrEqual(getsMax);
+    for (const key of frame.body.keys) expect(chosen).toContain(`${frame.consistency} ${key}`);
+  }
 }
 
 /** Only a put that a quota has refused may be overtaken. */
@@ -234,8 +278,8 @@ function checkOrder(calls: readonly Made[], applied: readonly number[]): void {
 
 test.for<readonly [string, Load]>([
   ['no batches', [1_024]],
-  ['small batches and a small window', [5, 2, 4]],
-  ['large batches', [1_024, 128, 1_024]],
+  ['small batches and a small window', [5, 2, 4, 3]],
+  ['large batches', [1_024, 128, 1_024, 128]],
 ])('with %s, a program has the results, events and order of the model', async ([, load]) => {
   const property = fc.asyncProperty(program, async (steps) => {
     const cluster = await ScriptedCluster.start();
@@ -249,6 +293,7 @@ test.for<readonly [string, Load]>([
       const { revision } = await client.kv.put('first', '');
       await run.play(steps);
       run.calls.forEach(checkError);
+      checkGets(run.calls, cluster, load);
       await checkEvents(run.calls, client, revision + 1);
     } finally {
       await cluster.close();

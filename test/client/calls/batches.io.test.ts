@@ -19,10 +19,11 @@ async function setUpBatches(
   inFlightMax = 1_024,
   batchMax = 128,
   largeBatchMax?: number,
+  getsMax?: number,
 ): Promise<{ readonly cluster: ScriptedCluster; readonly client: Client }> {
   const { cluster, client } = await setUp();
   await client.kv.put('first', '');
-  cluster.node(1).reportLoad(inFlightMax, batchMax, largeBatchMax);
+  cluster.node(1).reportLoad(inFlightMax, batchMax, largeBatchMax, getsMax);
   await client.kv.get('first');
   cluster.seen.length = 0;
   return { cluster, client };
@@ -39,7 +40,9 @@ function requestsIn({ seen }: ScriptedCluster): readonly string[] {
   return seen.flatMap(({ frame }) => {
     if ((frame.kind !== 'command' && frame.kind !== 'query') || frame.machine !== 'kv') return [];
     const bodies = isBatchFrame(frame) ? unpackBatch(frame.body) : [frame.body];
-    return (bodies as { kind: string; key: string }[]).map(({ kind, key }) => `${kind} ${key}`).join(', ');
+    return (bodies as { kind: string; key?: string; keys?: string[] }[])
+      .map(({ kind, key, keys }) => `${kind} ${key ?? keys?.join(' ')}`)
+      .join(', ');
   });
 }
 
@@ -124,6 +127,85 @@ test('calls are sent in the order in which they were made', async () => {
     'delete g, put h',
     'get h',
   ]);
+});
+
+test('consecutive gets of one consistency share a batch, and keep their order among the other calls', async () => {
+  const { cluster, client } = await setUpBatches(1_024, 128, 1_024, 5);
+  const { kv } = client;
+  const getAll = (keys: string, options?: object) => keys.split(' ').map((key) => kv.get(key, options));
+  await Promise.all([
+    ...['a', 'b'].map((key) => kv.put(key, '')),
+    ...getAll('a b c d e a b'),
+    ...getAll('f g', { consistency: 'lease' }),
+    ...getAll('h i', { consistency: 'stale' }),
+    ...getAll('j k', { consistency: 'stale', maxStaleMs: 5 }),
+    ...getAll('l m', { revision: cluster.revision }),
+    ...getAll('n'),
+    kv.put('o', ''),
+  ]);
+  expect(requestsIn(cluster)).toEqual([
+    'put a, put b',
+    ...['a b c d e', 'a b', 'f g', 'h i', 'j k'].map((keys) => `gets ${keys}`),
+    ...['get l', 'get m', 'get n', 'put o'],
+  ]);
+});
+
+test('each get of a batch has its own deadline, and is sent alone to a node that offers no batches', async () => {
+  using clock = StoppedClock.ofClients();
+  const { cluster, client } = await setUpBatches(1_024, 128, 1_024, 128);
+  cluster.fault = (frame, node) => (frame.kind === 'query' && node === 1 ? 'ignore' : undefined);
+  const hasty = failureOf(client.kv.get('a', { timeoutMs: 50 }));
+  const patient = ['first', 'b'].map((key) => client.kv.get(key, { timeoutMs: 9_000 }));
+  await until('the batch', () => requestsIn(cluster).length > 0);
+  expect(cluster.seen.at(-1)?.frame).toMatchObject({ timeLeftMs: 9_000 });
+  clock.advance(50);
+  expect(await hasty).toMatchObject({ code: 'TIMEOUT', message: expect.stringContaining('get "a"') });
+  cluster.leader = 2;
+  await cluster.node(1).stop();
+  expect(await Promise.all(patient)).toMatchObject([{ key: 'first' }, undefined]);
+  expect(requestsIn(cluster)).toEqual(['gets a first b', 'get first', 'get b']);
+});
+
+test('each put of a group has its own deadline', async () => {
+  using clock = StoppedClock.ofClients();
+  const timeoutMs = 200;
+  const { cluster, client } = await setUp(3, { timeoutMs });
+  await client.kv.put('first', '');
+  cluster.node(1).reportLoad(1_024, 128);
+  await client.kv.get('first');
+  failBatches(cluster, 'mute', 'mute');
+  const failed: string[] = [];
+  const put = (key: string): Promise<unknown> => client.kv.put(key, '').catch(() => failed.push(key));
+  const puts = [put('a')];
+  clock.advance(5);
+  puts.push(put('b'));
+  await until('the first batch', () => cluster.version('b') === 1);
+  puts.push(put('c'));
+  clock.advance(100);
+  puts.push(put('d'));
+  await until('the second batch', () => cluster.version('d') === 1);
+  expect(batchesIn(cluster).map(({ timeLeftMs, writesLeftMs }) => writesLeftMs ?? timeLeftMs)).toEqual([
+    timeoutMs - 5,
+    [timeoutMs - 100, timeoutMs],
+  ]);
+  clock.advance(timeoutMs - 103);
+  await puts[0];
+  expect(failed).toEqual(['a']);
+  clock.advance(200);
+  await Promise.all(puts);
+});
+
+test('puts do not join an open group behind a watch that has not started', async () => {
+  const { cluster, client } = await setUpBatches();
+  cluster.fault = (frame) => (frame.kind === 'watch' ? 'TOO_BUSY' : undefined);
+  const earlier = ['a', 'b'].map((key) => client.kv.put(key, ''));
+  const watch = client.watch({ key: 'c' });
+  const later = ['c', 'd'].map((key) => client.kv.put(key, ''));
+  await Promise.all(earlier);
+  expect(requestsIn(cluster)).toEqual(['put a, put b']);
+  cluster.fault = () => undefined;
+  await Promise.all(later);
+  expect((await watch.next()).value?.key).toBe('c');
 });
 
 test('a client sends single puts to a node that has not announced batches', async () => {

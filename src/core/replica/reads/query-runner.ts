@@ -6,6 +6,8 @@
  *   the turn's budget is used up. Cheap queries of built-in state machines are still served, so a get need not wait for scans.
  * - A dry run waits if the turn has already served one.
  *
+ * A batch of gets never waits. It omits the gets that would have to, and their client sends those alone.
+ *
  * Waiting never violates a query's consistency, because the query then reads a later state. Permissions are checked at
  * every consistency level, against the state in which the query is due, and again when a long query completes.
  */
@@ -13,6 +15,13 @@
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { readRootState } from '../../machine/framework/root-records.ts';
 import { authMode } from '../../machine/root/auth/authorize.ts';
+import { fitsLimit } from '../../machine/root/batch/batch-requests.ts';
+import {
+  type GetBatch,
+  type GetBatchResult,
+  isGetBatch,
+  packEntry,
+} from '../../machine/root/batch/get-batch-requests.ts';
 import type { QueryOutcome } from '../../machine/root/execute-query.ts';
 import type { Root } from '../../machine/root/root.ts';
 import { kindOf } from '../../machine/root/time-limit/time-limit.ts';
@@ -22,6 +31,8 @@ import {
   type DryRunResult,
   isDryRun,
 } from '../../machine/root/versions/machines-requests.ts';
+import { RANGE_BYTES_MAX } from '../../machine/store/keys/kv-limits.ts';
+import type { KvEntry } from '../../machine/store/keys/kv-types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
@@ -64,6 +75,8 @@ export class QueryRunner {
   #work = 0;
   /** Work that costly single-step queries have spent on reading in this turn: see `RecordTree.readWork`. */
   #readWork = 0;
+  /** Number of gets in the batches of this turn. `pendingQueriesMax` bounds them, as it does single gets. */
+  #batchedGets = 0;
   /**
    * Kinds of query (see `nameKind`) that were costly after a budget of this turn was used up. Further queries of these
    * kinds wait for a later turn, while cheap kinds are still served.
@@ -126,6 +139,7 @@ export class QueryRunner {
     const custom: DueQuery[] = [];
     this.#work = 0;
     this.#readWork = 0;
+    this.#batchedGets = 0;
     this.#hasDryRun = false;
     if (this.#postponedKinds.size > 0) this.#postponedKinds.clear();
     const sinceMs = dueQueries.length > 0 ? this.#costs.nowMs() : 0;
@@ -137,6 +151,10 @@ export class QueryRunner {
       }
       if (this.#hasDryRun && isDryRun(due.query.machine, due.query.body)) {
         this.#dryRuns.push(due);
+        continue;
+      }
+      if (isGetBatch(due.query.machine, due.query.body)) {
+        replies.push(queryReply(due, this.#runGets(root, tree, due.query, due.query.body), applied, leader));
         continue;
       }
       // The permission check precedes everything that reads for the query, including a dry run and a prefetch.
@@ -221,6 +239,35 @@ export class QueryRunner {
       return undefined;
     } else this.#work += workToSend(outcome);
     return outcome;
+  }
+
+  /** Runs each get of a batch as it would run alone, up to the first whose value the reply or the turn cannot take. */
+  #runGets(root: Root, tree: RecordTree, query: QueryInput, { keys }: GetBatch): QueryOutcome {
+    const { pendingQueriesMax } = this.#config;
+    if (!fitsLimit(this.#batchedGets, keys.length, pendingQueriesMax))
+      return { kind: 'refused', code: 'TOO_BUSY', message: `${pendingQueriesMax} queries wait already` };
+    this.#batchedGets += keys.length;
+    const { by, machine } = query;
+    const isChecked = by !== 'internal' && authMode(tree) !== 'off';
+    const readBefore = tree.readWork;
+    const result: GetBatchResult[number][] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      const body = { kind: 'get', key };
+      const isDenied =
+        isChecked && this.#permissions.check(tree, by, { kind: 'query', machine, body }) !== undefined;
+      const outcome = isDenied ? undefined : root.shortQuery(tree, machine, body);
+      if (outcome?.kind !== 'answered') {
+        result.push(null);
+        continue;
+      }
+      if (bytes + outcome.bytes > RANGE_BYTES_MAX || (this.#isFull && workToSend(outcome) > 0)) break;
+      bytes += outcome.bytes;
+      this.#work += workToSend(outcome);
+      result.push(packEntry((outcome.result as { readonly entry?: KvEntry }).entry));
+    }
+    this.#costs.note(query.caller, query, result.length + tree.readWork - readBefore);
+    return { kind: 'answered', result, bytes, revision: readRootState(tree).revision };
   }
 
   /** Whether single-step queries have used up the work budget of this turn. */
