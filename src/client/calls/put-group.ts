@@ -2,7 +2,7 @@ import type { BatchResult } from '../../core/machine/root/batch/batch-requests.t
 import { lengthOf } from '../../lib/base/byte-range.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import { performance } from '../../lib/process/node-globals.ts';
-import { type Call, newCall, type Reply } from './call.ts';
+import { type Call, newCall, type Reply, type SentGroup } from './call.ts';
 import type { PackedPut } from './packed-put.ts';
 
 /**
@@ -12,7 +12,7 @@ import type { PackedPut } from './packed-put.ts';
  * A group handles only the usual case, in which it is sent at once as one batch, and every put succeeds. On any other
  * event, `Calls` replaces it by the calls that its puts would have been.
  */
-export class PutGroup {
+export class PutGroup implements SentGroup {
   readonly puts: PackedPut[] = [];
   /** Total size of the puts. */
   bytes = 0;
@@ -40,13 +40,11 @@ export class PutGroup {
     return new Promise(this.#addResolver);
   }
 
-  /** Whether a batch's result says that each of these puts has succeeded. */
   hasSucceeded(result: unknown): result is readonly number[] {
     const isComplete = Array.isArray(result) && result.length === 3 * this.puts.length;
     return isComplete && (result as BatchResult).every((each) => typeof each === 'number');
   }
 
-  /** Resolves each put with its three numbers of a `BatchResult`. */
   resolve(numbers: readonly number[], index: Index): void {
     let at = 0;
     for (const resolve of this.#resolvers) {
@@ -56,7 +54,6 @@ export class PutGroup {
     }
   }
 
-  /** Returns a new call for each put. */
   toCalls(): readonly Call[] {
     return this.#resolvers.map((resolve, at) => {
       const times = { startMs: this.#startsMs[at] ?? 0, timeoutMs: this.timeoutMs };

@@ -58,9 +58,9 @@ export function packEntry(entry: KvEntry | undefined): EntryRow | readonly [] {
 /** Returns the result that the get would have had alone. */
 export function unpackEntry(key: string, row: EntryRow | readonly []): KvQueryResult {
   if (row.length === 0) return { kind: 'get' };
-  const [value, createRevision, modRevision, version, life] = row;
+  const [value, createRevision, modRevision, version, expiry] = row;
   const entry = { key, value, createRevision, modRevision, version };
-  return { kind: 'get', entry: life === undefined ? entry : { ...entry, life } };
+  return { kind: 'get', entry: expiry === undefined ? entry : { ...entry, life: expiry } };
 }
 
 function hasOnly(query: unknown, kind: string, field: string): query is Readonly<Record<string, unknown>> {

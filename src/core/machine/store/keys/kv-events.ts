@@ -14,13 +14,13 @@ import type { At, MachineEvent } from '../../framework/machine.ts';
 import { fromKvRow, type KvRow } from './kv-records.ts';
 import type { KvDeleteEvent, KvLife, KvPutEvent, KvRecord } from './kv-types.ts';
 
-type PutRow<Life = KvLife, Replaced = KvRow> = readonly [
+type PutRow<Expiry = KvLife, Replaced = KvRow> = readonly [
   createRevision: number,
   version: number,
   previousRevision: number,
   valueBytes: number,
   /** Absent or 0 if the key never expires. */
-  life?: Life | 0,
+  life?: Expiry | 0,
   /** Record that the put replaced. */
   replaced?: Replaced,
 ];
@@ -48,18 +48,18 @@ export function putEvent(
 }
 
 /** Returns the value of a put's event. The fast path of `put-encoding.ts` passes the replaced record in its encoded form. */
-export function putRow<Life, Replaced>(
+export function putRow<Expiry, Replaced>(
   { createRevision, version }: Pick<KvRecord, 'createRevision' | 'version'>,
   previousRevision: number,
   valueBytes: number,
-  life: Life | undefined,
+  expiry: Expiry | undefined,
   replaced: Replaced | undefined,
-): PutRow<Life, Replaced> {
+): PutRow<Expiry, Replaced> {
   if (replaced !== undefined)
-    return [createRevision, version, previousRevision, valueBytes, life ?? 0, replaced];
-  return life === undefined
+    return [createRevision, version, previousRevision, valueBytes, expiry ?? 0, replaced];
+  return expiry === undefined
     ? [createRevision, version, previousRevision, valueBytes]
-    : [createRevision, version, previousRevision, valueBytes, life];
+    : [createRevision, version, previousRevision, valueBytes, expiry];
 }
 
 /** Writes a result of `putRow` as the codec would. It copies the replaced record, which is encoded already. */
