@@ -14,7 +14,8 @@ import { benchmarksAgainst } from './benchmarks/against.ts';
 import { BENCHMARKS } from './benchmarks/all.ts';
 import { overloadAgainst } from './benchmarks/overload.ts';
 import { reconnectBenchmark } from './benchmarks/reconnect.ts';
-import { measureInTurns } from './measure/turns.ts';
+import { STORE_LOAD_NAMES, storesBenchmark, type StoresOptions } from './benchmarks/stores.ts';
+import { measureRounds } from './measure/turns.ts';
 import { parseRtt } from './network/parse-rtt.ts';
 import { onInterrupt } from './on-interrupt.ts';
 import { type BenchmarkResult, meetsThresholds, evaluateBenchmark } from './report/benchmark-result.ts';
@@ -22,6 +23,7 @@ import { charts } from './report/charts.ts';
 import { formatNumber } from './report/format-number.ts';
 import { markdown } from './report/markdown.ts';
 import { noisyHostWarning } from './report/noisy-host-warning.ts';
+import { ratioTable } from './report/ratio-table.ts';
 import { storeTable } from './report/store-table.ts';
 import { table } from './report/table.ts';
 import { scriptFlags } from './script-flags.ts';
@@ -45,10 +47,14 @@ const flags = scriptFlags('bench', {
   quick: { type: 'boolean', default: false },
   out: { type: 'string', default: '.kvorum/bench' },
   json: { type: 'boolean', default: false },
-  /** Commit to compare this build with, instead of other stores. */
+  /** Commit to compare this build with, instead of other stores. In `stores`, it takes part beside them. */
   against: { type: 'string' },
   /** Overrides the highest ratio to that commit at which the benchmark still passes. */
   limit: { type: 'string' },
+  /** Loads of `stores` to run; all by default. */
+  loads: { type: 'string' },
+  /** Whether the builds in `stores` have TLS and RBAC. */
+  secured: { type: 'boolean', default: false },
 });
 
 const rttMs = parseRtt(flags.rtt);
@@ -74,18 +80,32 @@ try {
 
 /** Returns the benchmarks that compare this build with other stores, or with the build of a commit. */
 async function benchmarksFor(commit: string | undefined): Promise<readonly Benchmark[]> {
-  if (commit === undefined) return flags.limit === undefined ? BENCHMARKS : refuse('--limit needs --against');
+  const stores = parseStoresOptions();
+  if (commit === undefined && flags.limit !== undefined) refuse('--limit needs --against');
+  if (commit === undefined)
+    return BENCHMARKS.map((each) => (each.name === 'stores' ? storesBenchmark(stores) : each));
   if (rttMs > 0) refuse('--rtt cannot be combined with --against');
   const limit = Number(flags.limit ?? COST_MAX);
   if (!(limit > 0)) refuse(`--limit must be a ratio such as ${COST_MAX}`);
   note(`building ${commit}, unless it is already built`);
   const built = await builtCommit(commit).catch((error: Error) => refuse(error.message));
   const other = { name: commit, ...built };
-  // These two benchmarks do not compare CPU time, so they run only if `--only` names them.
-  const requested = [reconnectBenchmark(other), overloadAgainst(other)].filter(({ name }) =>
-    flags.only?.includes(name),
-  );
+  // These benchmarks do not compare CPU time, so they run only if `--only` names them.
+  const requested = [
+    reconnectBenchmark(other),
+    overloadAgainst(other),
+    storesBenchmark({ ...stores, other: { ...other, limit } }),
+  ].filter(({ name }) => flags.only?.includes(name));
   return [...benchmarksAgainst(other, limit), ...requested];
+}
+
+function parseStoresOptions(): StoresOptions {
+  const loads = flags.loads?.split(',');
+  if ((loads !== undefined || flags.secured) && flags.only !== 'stores')
+    refuse('--loads and --secured need --only stores');
+  const unknown = loads?.find((name) => !STORE_LOAD_NAMES.includes(name));
+  if (unknown !== undefined) refuse(`no such load: ${unknown}. Available: ${STORE_LOAD_NAMES.join(', ')}`);
+  return { loads, isSecured: flags.secured };
 }
 
 /** Returns the benchmarks that `--only` names. The default is all that can run with the given `--rtt`. */
@@ -107,20 +127,17 @@ function refuse(why: string): never {
 async function runBenchmark(benchmark: Benchmark): Promise<BenchmarkResult> {
   note(`${benchmark.name}: ${benchmark.asks}`);
   const count = Number(flags.rounds ?? (flags.quick ? 1 : (benchmark.rounds ?? ROUNDS)));
-  const rounds: Record<string, Measurements>[] = [];
   try {
     const subjects = await benchmark.begin(bench);
-    const width = Math.max(16, ...subjects.map(({ name }) => name.length + 2));
-    for (let round = 1; round <= count; round++) {
-      const onMeasured = (name: string, measurements: Measurements): void =>
-        note(`  ${round}/${count}  ${name.padEnd(width)}${formatMeasurements(measurements)}`);
-      rounds.push(await measureInTurns(subjects, { round, turns: benchmark.turns ?? 1, onMeasured }));
-    }
-    return evaluateBenchmark(
-      benchmark,
-      subjects.map(({ name }) => name),
-      rounds,
-    );
+    const names = [...new Set(subjects.map(({ name }) => name))];
+    const width = Math.max(16, ...names.map((name) => name.length + 2));
+    const rounds = await measureRounds(subjects, {
+      count,
+      turns: benchmark.turns ?? 1,
+      onMeasured: (round, name, measurements) =>
+        note(`  ${round}/${count}  ${name.padEnd(width)}${formatMeasurements(measurements)}`),
+    });
+    return evaluateBenchmark(benchmark, names, rounds);
   } finally {
     await bench.stopExtras();
   }
@@ -134,7 +151,11 @@ function formatMeasurements(measurements: Measurements): string {
 
 async function report(results: readonly BenchmarkResult[]): Promise<void> {
   const stores = storeTable(results, [{ name: 'kvorum', version: readRelease() }, ...bench.peers]);
-  const summary = stores === undefined ? '' : `${stores}\n\n`;
+  const ratios = results.filter(({ name }) => name === 'stores').map(ratioTable);
+  const summary = [stores ?? [], ratios]
+    .flat()
+    .map((text) => `${text}\n\n`)
+    .join('');
   await mkdir(flags.out, { recursive: true });
   await writeFile(
     join(flags.out, 'bench.json'),

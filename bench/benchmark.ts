@@ -9,8 +9,18 @@ export type Measurements = Readonly<Record<string, number>>;
 /** The subject of a comparison: a store, or the host itself. */
 export interface Subject {
   readonly name: string;
+  /** Subjects in different phases may have the same name. Their measurements are then reported together. */
+  readonly phase?: Phase;
   /** Measures one round. */
   measure(): Promise<Measurements>;
+}
+
+/** A part of a benchmark, such as one load. Its subjects complete all rounds before the next phase begins. */
+export interface Phase {
+  /** Number of times that each subject is measured in a round. */
+  readonly turns: number;
+  /** Runs before the first round. */
+  warmUp(): Promise<void>;
 }
 
 /** The threshold that one of Kvorum's measurements should meet, as the median over the rounds. */

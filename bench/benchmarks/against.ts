@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import type { Client, connect } from '../../src/client/client.ts';
@@ -11,6 +10,7 @@ import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
 import { exactCpuSeconds, mainThreadCpuSeconds } from '../measure/usage.ts';
+import { waitUntilIdle } from '../measure/wait-until-idle.ts';
 import { type BuiltCommit, OWN_LIBRARY } from '../targets/built-commit.ts';
 import { freePorts } from '../targets/free-ports.ts';
 import { KvorumTickets, type TicketSchema } from '../targets/kvorum-tickets.ts';
@@ -38,8 +38,7 @@ const LARGE_VALUE = new Uint8Array(100_000);
 const SCANNED_DOCUMENTS = 1_000;
 /** Number of keys that one operation of `revocation` or `delete-prefix` deletes. */
 const DELETED_KEYS = 10_000;
-/** Nodes count as idle after a window in which they have used this little CPU time. */
-const IDLE = { windowMs: 250, cpuSecondsMax: 0.025, windowsMax: 20 } as const;
+const IDLE = { windowMs: 250, coresMax: 0.1 } as const;
 const MICROS_PER_SECOND = 1e6;
 const JSON_VALUE = JSON.stringify({ text: 'a'.repeat(VALUE_BYTES - '{"text":""}'.length) });
 /** The put of a `concurrent-` load. `key` is one of the filled keys. */
@@ -354,7 +353,7 @@ async function meter(
   return async () => {
     if (prepare !== undefined) {
       await prepare();
-      await waitUntilIdle(target);
+      await waitUntilIdle(target, IDLE);
       servers = exactCpuSeconds(target.pids);
       leader = mainThreadCpuSeconds(leaderPid);
     }
@@ -366,7 +365,7 @@ async function meter(
     const client = process.cpuUsage(clientBefore);
     const clientMicros = (client.user + client.system) / load.count;
     const perSecond = (load.count * 1000) / (performance.now() - startMs);
-    if (prepare !== undefined) await waitUntilIdle(target);
+    if (prepare !== undefined) await waitUntilIdle(target, IDLE);
     servers = exactCpuSeconds(target.pids);
     leader = mainThreadCpuSeconds(leaderPid);
     return {
@@ -377,14 +376,6 @@ async function meter(
       perSecond,
     };
   };
-}
-
-async function waitUntilIdle({ pids }: Target): Promise<void> {
-  for (let left = IDLE.windowsMax; left > 0; left--) {
-    const before = exactCpuSeconds(pids);
-    await pause(IDLE.windowMs);
-    if (exactCpuSeconds(pids) - before < IDLE.cpuSecondsMax) return;
-  }
 }
 
 async function startDeletions(

@@ -34,7 +34,7 @@ import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } 
 import { SLOW_LEADER_BENCHMARK } from './slow-leader.ts';
 import { SQL_BENCHMARK, SQL_REFRESH_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
-import { STORES_BENCHMARK } from './stores.ts';
+import { storesBenchmark } from './stores.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
 import { VALUES_ON_DISK_BENCHMARK } from './values-on-disk.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
@@ -52,7 +52,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   LARGE_TXN_BENCHMARK,
   RANGES_BENCHMARK,
   NATIVE_LOAD_BENCHMARK,
-  STORES_BENCHMARK,
+  storesBenchmark(),
   ...ETCD_API_BENCHMARKS,
   PACED_BENCHMARK,
   FIXED_RATE_BENCHMARK,

@@ -18,3 +18,17 @@ export function spread(values: readonly number[]): Spread {
   const middle = median(values);
   return { low, high, relative: middle === 0 ? 0 : (high - low) / middle };
 }
+
+/**
+ * Returns a confidence interval of at least 95 % for the median of independent values, whatever their distribution (the
+ * sign test). Fewer than six values have none.
+ */
+export function medianInterval(values: readonly number[]): Pick<Spread, 'low' | 'high'> | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  // The number of values below the true median is binomial. Each end may miss it with a probability of 2.5 %.
+  let rank = 0;
+  for (let chance = 0.5 ** sorted.length, tail = chance; tail <= 0.025; tail += chance)
+    chance *= (sorted.length - rank) / ++rank;
+  const [low, high] = [sorted[rank - 1], sorted[sorted.length - rank]];
+  return low === undefined || high === undefined ? undefined : { low, high };
+}

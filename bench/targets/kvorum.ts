@@ -39,6 +39,8 @@ export interface KvorumOptions {
   readonly program?: string | undefined;
   /** The `connect` function of another build. */
   readonly connect?: typeof connect | undefined;
+  /** The `LocalCluster` of another build, which starts that build's nodes with its own flags. */
+  readonly clusters?: typeof LocalCluster;
   /** Number of clients over which `put` spreads its calls; 1 by default. */
   readonly connections?: number;
   /** Round trip between the nodes, in ms. By default they connect directly. */
@@ -95,7 +97,10 @@ export class KvorumTarget
     const nodes = { path, size, firstPort, nodeFlags, environment: () => environment };
     const proxy = rttMs > 0 ? new DelayingProxy(rttMs) : undefined;
     const addresses = proxy && (await proxiedNodes(proxy, firstPort, size));
-    const cluster = await LocalCluster.create({ ...nodes, ...(addresses && { addresses }) });
+    const cluster = await (options.clusters ?? LocalCluster).create({
+      ...nodes,
+      ...(addresses && { addresses }),
+    });
     cluster.program = program;
     return new KvorumTarget(cluster, proxy, options);
   }

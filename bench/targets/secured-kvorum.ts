@@ -31,12 +31,12 @@ export class SecuredKvorum implements Target {
   }
 
   static async create(
-    options: Pick<KvorumOptions, 'firstPort' | 'environment' | 'program' | 'connect'>,
+    options: Pick<KvorumOptions, 'firstPort' | 'environment' | 'program' | 'connect' | 'clusters'>,
   ): Promise<SecuredKvorum> {
-    const { firstPort, environment = {} } = options;
+    const { firstPort, environment = {}, clusters = LocalCluster } = options;
     const path = await mkdtemp(join(tmpdir(), 'kvorum-bench-'));
     const authority = createAuthority({ name: 'bench' });
-    const cluster: LocalCluster = await LocalCluster.create({
+    const cluster: LocalCluster = await clusters.create({
       path,
       size: 3,
       firstPort,

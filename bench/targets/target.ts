@@ -27,13 +27,21 @@ export type FailureSignal = 'SIGKILL' | 'SIGSTOP';
 export interface KeyLoad {
   /**
    * A `multi` is a put in a batch, which Kvorum's client forms automatically. A `get` has the store's strongest
-   * consistency, and a `stale-get` reads one node's state.
+   * consistency, and a `stale-get` reads one node's state. A `watch` is one put at a time, whose latency lasts until
+   * another client has its event.
    */
-  readonly kind: 'put' | 'multi' | 'get' | 'stale-get';
+  readonly kind: 'put' | 'multi' | 'get' | 'stale-get' | 'watch';
   readonly connections: number;
   /** Operations in flight on all connections together. */
   readonly inFlight: number;
   readonly durationMs: number;
+}
+
+/** The result of a `KeyLoad`. Each put of a batch counts for the rate, and the whole batch for the latencies. */
+export interface KeyLoadResult {
+  readonly perSecond: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
 }
 
 /** A store of several nodes, with a client in this process. */

@@ -10,7 +10,7 @@ import { present } from '../../src/lib/base/assert.ts';
 import { VALUE_BYTES } from '../benchmarks/keys.ts';
 import { freePorts } from './free-ports.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
-import type { FailoverTarget, FailureSignal, KeyLoad } from './target.ts';
+import type { FailoverTarget, FailureSignal, KeyLoad, KeyLoadResult } from './target.ts';
 
 const NODES = [0, 1, 2];
 const READY_MS = 90_000;
@@ -91,9 +91,11 @@ export class ZooKeeperTarget implements FailoverTarget {
     await this.#request('fill', keys);
   }
 
-  /** Runs a load, and returns the number of its operations. */
-  run({ kind, connections, inFlight, durationMs }: KeyLoad): Promise<number> {
-    return this.#request(kind, connections, inFlight, Math.round(durationMs));
+  async run({ kind, connections, inFlight, durationMs }: KeyLoad): Promise<KeyLoadResult> {
+    const concurrency = kind === 'watch' ? [] : [connections, inFlight];
+    const response = await this.#request(kind, ...concurrency, Math.round(durationMs));
+    const [perSecond = NaN, p50Ms = NaN, p99Ms = NaN] = response;
+    return { perSecond, p50Ms, p99Ms };
   }
 
   /** The client has no deadlines: it fails a put when it loses its connection. */
@@ -170,15 +172,15 @@ export class ZooKeeperTarget implements FailoverTarget {
     });
   }
 
-  async #request(...args: readonly (string | number)[]): Promise<number> {
+  async #request(...args: readonly (string | number)[]): Promise<readonly number[]> {
     const id = String(this.#requests++);
     const response = await new Promise<string>((respond) => {
       this.#pending.set(id, respond);
       this.#driver?.stdin?.write(`${id} ${args.join(' ')}\n`, (error) => error && respond(error.message));
     });
     this.#pending.delete(id);
-    if (!/^\d+$/.test(response)) throw new Error(`ZooKeeper's client failed: ${response}`);
-    return Number(response);
+    if (!/^\d[\d. ]*$/.test(response)) throw new Error(`ZooKeeper's client failed: ${response}`);
+    return response.split(' ').map(Number);
   }
 
   /** Waits until all nodes serve, and returns the leader. */

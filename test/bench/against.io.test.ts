@@ -46,6 +46,9 @@ test.each([
   [['--rtt', '1'], '--rtt must be 0, or a whole number'],
   [['--rtt', '100', '--only', 'puts,gateway'], 'no such benchmark with --rtt: gateway'],
   [['--rtt', '100', '--against', 'HEAD'], '--rtt cannot be combined with --against'],
+  [['--loads', 'puts'], '--loads and --secured need --only stores'],
+  [['--only', 'stores,puts', '--secured'], '--loads and --secured need --only stores'],
+  [['--only', 'stores', '--loads', 'puts,putz'], 'no such load: putz'],
   [['--against=--all'], 'the history has no commit --all'],
 ])('the benchmark runner rejects %j', async (words, why) => {
   const refused = await promisify(execFile)(process.execPath, [BENCH, ...words]).catch(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readH2load, readMeanMs } from '../../bench/measure/h2load.ts';
+import { readH2load, readLatencies, readMeanMs } from '../../bench/measure/h2load.ts';
 
 const OUTPUT = `
 finished in 1.34s, 18757.00 req/s, 1.18MB/s
@@ -20,4 +20,11 @@ test.each([
 
 test('incomplete output of h2load gives no result', () => {
   expect(readH2load('could not connect')).toBeUndefined();
+});
+
+test('the latencies of successful calls are read from the log of h2load', () => {
+  const log = ['200\t1000', '200\t9000', '-1\t70000', '200\t2000'].map((line) => `1700000000\t${line}\n`);
+  const { p50Ms, p99Ms } = readLatencies(log.join(''));
+  expect(p50Ms).toBeCloseTo(2, 1);
+  expect(p99Ms).toBeCloseTo(9, 1);
 });
