@@ -15,7 +15,7 @@ import type { LoadedSite } from './resolve-site.ts';
 import { serviceRoleName } from './site-roles.ts';
 
 /** Returns the services of this host that act as the user with their name. */
-export function defaultUsersOf({ site, programs }: LoadedSite): readonly string[] {
+function defaultUsersOf({ site, programs }: LoadedSite): readonly string[] {
   const services: Readonly<Record<string, object>> = Object(site.fields['services']);
   return programs
     .filter(({ settings }) =>

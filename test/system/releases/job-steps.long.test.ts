@@ -1,19 +1,17 @@
-/** Half-finished jobs with steps, which only workers of release 0.22 can run, across the upgrade that refuses those workers. */
+/** Half-finished jobs with steps, which only workers of release 0.22 can run, after an upgrade to this release. */
 
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { connect } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { run, startNode } from '../../cli/run-cli.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { until } from '../../support/until.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
-import { change, reach, startRelease } from './upgrade-steps.ts';
+import { startRelease, upgradeAllAtOnce } from './upgrade-steps.ts';
 
 const LAST_WITH_STEPS = '5a7382eb5';
-const LAST_FOR_ITS_WORKERS = '5b8bd1399';
 
 const OLD_WORKER = `const { connect, defineJob } = await import(process.argv[1]);
   connect().job(defineJob('order')).work(async (_, run) => {
@@ -22,28 +20,25 @@ const OLD_WORKER = `const { connect, defineJob } = await import(process.argv[1])
     await run.step('ship', (tx) => tx.put('shipped/' + run.id, ''));
   });`;
 
-test('a job with steps is named, and dead-lettered without running, and its steps stay readable', async () => {
+test('a job with steps is dead-lettered without running, and its steps stay readable', async () => {
   await using cluster = await ProcessCluster.create(3);
-  const { local, endpoints } = cluster;
-  await startRelease(cluster, LAST_FOR_ITS_WORKERS);
+  const { endpoints } = cluster;
+  const released = await startRelease(cluster, LAST_WITH_STEPS);
   const { library } = await builtCommit(LAST_WITH_STEPS);
-  await using client = connect(endpoints, { timeoutMs: 60_000 });
-  const job = client.job(defineJob('order'));
-  const queue = client.queue('order');
+  await using old = released.connect(endpoints, { timeoutMs: 60_000 });
   const { process: oldWorker } = startNode(['--input-type=module', '--eval', OLD_WORKER, library], {
     endpoints,
   });
-  const id = await job.send({});
-  await until('the wait', async () => (await queue.get(id))?.steps?.at(-1)?.state === 'waiting');
+  const id = await old.job(released.defineJob('order')).send({});
+  await until('the wait', async () => (await old.queue('order').get(id))?.steps?.at(-1)?.state === 'waiting');
   oldWorker.kill('SIGTERM');
   await once(oldWorker, 'exit');
-  const check = async (): Promise<unknown> =>
-    JSON.parse((await run(['upgrade', 'check', '--json'], { endpoints })).stdout);
-  const named = { check: 'jobs with steps', detail: expect.stringContaining(`"order" (${id})`) };
-  expect(await check()).toContainEqual({ ...named, state: 'wait' });
+  await old.close();
 
-  for (const node of local.ids) await change(cluster, node, undefined);
-  await reach(cluster, PROTOCOL_VERSION);
+  await upgradeAllAtOnce(cluster);
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  const job = client.job(defineJob('order'));
+  const queue = client.queue('order');
   const handled: number[] = [];
   captureWarnings();
   const worker = job.work((_, { id }) => void handled.push(id), { signals: false });
@@ -60,6 +55,5 @@ test('a job with steps is named, and dead-lettered without running, and its step
     { name: 'charge', state: 'done', result: '"receipt 17"' },
     { name: 'packed', state: 'signalled' },
   ]);
-  expect(await check()).toContainEqual({ ...named, state: 'note' });
   expect((await run(['queue', 'show', 'order', `${id}`], { endpoints })).stdout).toMatch(/charge +done/);
 });

@@ -48,6 +48,7 @@ const SERVER = `import { randomUUID } from 'node:crypto';
     const failure = await handlers[url]?.().then(() => undefined, String);
     response.writeHead(failure === undefined ? 200 : 400).end(failure);
   }).listen(PORT, '127.0.0.1');`;
+const ACCESS = '    environment: { KVORUM_ACCESS: better-auth shop-key }';
 /** A service that needs neither, and has no port. */
 const WORKER = String.raw`  worker:\n    command: sleep 3600\n    environment: { KVORUM_RUN_PORT: '' }`;
 const SETTINGS = {
@@ -81,7 +82,7 @@ async function fetchStatus(ports: readonly number[], path: string, ca: Buffer): 
   return 'no gateway responds';
 }
 
-test("no request fails in a rolling upgrade of a secured site, once the changelog's steps are done", async () => {
+test('no request fails in a rolling upgrade of a secured site', async () => {
   const { program: last, library } = await builtCommit(RELEASES.at(-1)!.commit);
   const cwd = temporaryDirectory();
   const ports = await freePorts(12);
@@ -100,7 +101,7 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
   await type(
     last,
     `kvorum init --service search --hosts ${nodes.join()} --names '' --backups ''
-    sed -i "s|/srv/search|$PWD|; s|server.js|server.mjs|; s|^services:|&\\n${WORKER}|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
+    sed -i "s|/srv/search|$PWD|; s|server.js|server.mjs|; s|^services:|&\\n${WORKER}|; s|^  search:|&\\n${ACCESS}|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
   );
   const startHost = (program: string, at: number): Running => {
     const listening = {
@@ -157,20 +158,7 @@ test("no request fails in a rolling upgrade of a secured site, once the changelo
     return until('more requests', () => statuses.length > length + 60);
   };
   const check = () => type(PROGRAM, 'kvorum upgrade check --config host0/kvorum.yaml');
-  expect(await check()).toMatch(
-    /^services +note .*search does not get KVORUM_SHOP_KEY.*\nlogins +note .*site-search/m,
-  );
-  await type(
-    PROGRAM,
-    `sed -i 's|^  search:|&\\n    environment: { KVORUM_ACCESS: better-auth shop-key }|' host?/kvorum.yaml`,
-  );
-  // The last release accepts the same file.
-  hosts[2]!.process.kill('SIGHUP');
-  await until('the reload', () => hosts[2]!.stderr().match(/^up: /gm)?.length === 2);
-  await untilWhole();
-  const commands = (await check()).match(/kvorum role revoke [^`]*/g) ?? [];
-  expect(commands).toEqual([expect.stringContaining('site-worker')]);
-  await type(PROGRAM, `${commands[0]} --yes`);
+  expect(await check()).toMatch(/^logins +ready/m);
   for (const [at, host] of hosts.entries()) {
     host.process.kill('SIGTERM');
     await host.ended;

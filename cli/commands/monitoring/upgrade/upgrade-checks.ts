@@ -22,11 +22,6 @@ export function deniedCheck(check: string): UpgradeCheck {
   return { check, state: 'unknown', detail: 'could not check: run this as an administrator' };
 }
 
-/** Joins the names that a check shows, and counts the rest of `total`. */
-export function listNames(names: readonly string[], total: number): string {
-  return names.join(', ') + (total > names.length ? ` and ${total - names.length} more` : '');
-}
-
 /** Checks whether each part of a cluster is ready for a rolling restart with the next release. */
 export function upgradeChecks(
   reports: readonly NodeReport[],

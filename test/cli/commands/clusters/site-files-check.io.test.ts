@@ -3,7 +3,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkSiteFiles } from '../../../../cli/commands/monitoring/upgrade/operator-tasks.ts';
+import { checkSiteFiles } from '../../../../cli/commands/monitoring/upgrade/check-site-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const NOBODY = 65_534;

@@ -1,16 +1,11 @@
 /** A service acts as itself, and roles change without being retyped. */
 
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkAccess } from '../../../../cli/commands/monitoring/upgrade/check-access.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { ANY_SERVICE_ROLE } from '../../../../src/core/machine/store/auth/auth-requests.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { setUpNode } from '../../../cli/set-up-node.ts';
 import { clientOf } from '../../../client/fixture.ts';
-import { CA } from '../../../lib/tls/certificate-files.ts';
-import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { addUser, outcomeOf } from './role-users.ts';
 
 const register = (client: Client, service: string) =>
@@ -51,30 +46,9 @@ test('the users of the stored role `register-any-service` are named until it is 
   expect(await register(app, 'search')).toBe('allowed');
   expect(JSON.parse((await kvorum('auth status --json')).stdout).registerAnyService).toEqual(['app']);
   expect((await kvorum('auth status')).stderr).toContain('app may register any service');
-  expect((await kvorum('upgrade check')).stdout).toMatch(/access +note +app may register any service/);
   expect(await kvorum('user revoke app register-any-service --yes')).toMatchObject({ status: 0 });
   expect([await register(app, 'search'), await register(app, 'app')]).toEqual(['DENIED', 'allowed']);
-  expect((await kvorum('upgrade check')).stdout).toMatch(/access +ready/);
-});
-
-test("the upgrade check fails until a site's service has a user that is not a person's", async () => {
-  const { admin } = await secure();
-  const directory = temporaryDirectory();
-  const file = join(directory, 'kvorum.yaml');
-  writeFileSync(join(directory, 'ca.pem'), CA.cert);
-  writeFileSync(join(directory, 'ca-key.pem'), CA.key, { mode: 0o600 });
-  const services = '{ mailer: { command: a }, search: { command: a, cluster-user: site } }';
-  writeFileSync(file, `hosts: [127.0.0.1]\ndir: data\nca: ca.pem\nca-key: ca-key.pem\nservices: ${services}`);
-  const check = () => checkAccess({ client: admin, call: { timeoutMs: 60_000 } } as never, file);
-  expect(await check()).toMatchObject({
-    state: 'wait',
-    detail: expect.stringMatching(/^the service mailer [^;]*$/),
-  });
-  await admin.auth.addUser('mailer', { roles: ['service'] });
-  expect(await check()).toMatchObject({ state: 'ready' });
-  await admin.auth.deleteUser('mailer');
-  await admin.auth.addUser('mailer', { roles: ['admin'], password: 'correct horse' });
-  expect(await check()).toMatchObject({ state: 'wait', detail: expect.stringContaining('has a password') });
+  expect((await kvorum('auth status')).stderr).not.toContain('may register any service');
 });
 
 test("a lease's grantee revokes it despite another user's key, and nobody else does", async () => {

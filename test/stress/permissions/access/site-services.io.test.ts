@@ -89,7 +89,6 @@ test("a service gets the logins and the shop's key only if it asks, also in a la
   const { token } = await addUser(client, 'root', { roles: ['admin'] });
   const access = { endpoints: top.hosts, env: { KVORUM_TOKEN: token, KVORUM_CA: join(file, '../ca.pem') } };
   const { stdout } = await run(['upgrade', 'check', '--config', file], access);
-  expect(stdout).toMatch(/^services +note .*web does not get KVORUM_SHOP_KEY, KVORUM_PASSWORD: /m);
   const commands = Array.from(stdout.matchAll(/`npx kvorum (role revoke .*?)`/g), ([, line = '']) => line);
   expect(commands).toEqual(["role revoke site-web --read 'collection:auth.*' --write 'collection:auth.*'"]);
   await run([...commands[0]!.replaceAll("'", '').split(' '), '--yes'], access);
@@ -122,14 +121,6 @@ test("without a CA key, only a service that asks acts with the site's token, and
   expect(await run(['config', 'check', '--config', file])).toMatchObject({
     status: 0,
     stderr: expect.stringContaining(`unasked will not start`),
-  });
-  const check = await run(['upgrade', 'check', '--config', file], {
-    endpoints,
-    env: { KVORUM_TOKEN: site.token },
-  });
-  expect(check).toMatchObject({
-    status: 1,
-    stdout: expect.stringMatching(/^services +wait +unasked will not start/m),
   });
 });
 

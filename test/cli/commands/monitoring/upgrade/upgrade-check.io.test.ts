@@ -2,8 +2,6 @@ import { expect, test } from 'vitest';
 import { checkClients } from '../../../../../cli/commands/monitoring/upgrade/check-clients.ts';
 import { upgradeChecks } from '../../../../../cli/commands/monitoring/upgrade/upgrade-checks.ts';
 import { connect } from '../../../../../src/client/client.ts';
-import { defineWorkflow } from '../../../../../src/client/workflows/define-workflow.ts';
-import { QUEUE_LIST_MAX } from '../../../../../src/core/machine/features/queue/queue-limits.ts';
 import { StoreError } from '../../../../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
@@ -49,95 +47,17 @@ test('the upgrade check says to wait for a node that is down, even in maintenanc
   expect(await client.members.release(2)).toBe(true);
 });
 
-test('the upgrade check names the command that gives a stored alerts role what it lacks', async () => {
-  await using cluster = await InProcessCluster.start(1);
-  const endpoints = [cluster.address(1)];
-  await using client = connect(endpoints);
-  const lock = 'lock:kvorum/alerts/';
-  await client.auth.addRole('alerts', {
-    roles: ['observer'],
-    read: ['registry', 'shop', lock],
-    write: ['cluster:alerts', lock],
-  });
-  await client.auth.addUser('site', { roles: ['gateway', 'shop', 'service', 'alerts'] });
-  const { status, stdout } = await run(['upgrade', 'check'], { endpoints });
-  expect(status).toBe(1);
-  const [, repair = ''] = /the role alerts needs --read queue-inspect: `npx kvorum (.*)`/.exec(stdout) ?? [];
-  expect(await run(repair.split(' '), { endpoints })).toMatchObject({ status: 0 });
-  expect(await run(['upgrade', 'check'], { endpoints })).toMatchObject({ status: 0 });
-});
-
-async function checkOfJobs(
-  cluster: InProcessCluster,
-): Promise<Partial<Check> & { readonly status: number | null }> {
-  const { status, stdout } = await run(['upgrade', 'check', '--json'], { endpoints: [cluster.address(1)] });
-  return { status, ...(JSON.parse(stdout) as Check[]).find(({ check }) => check === 'jobs with steps') };
-}
-
-test('the upgrade check names the jobs with steps on any page, but no run of a workflow', async () => {
-  await using cluster = await InProcessCluster.create(1);
-  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
-  await using client = connect(cluster.address(1));
-  const trips = client.workflow(defineWorkflow('trip', { signals: { paid: true } }));
-  await using _ = trips.work((__, trip) => trip.waitFor('paid'), { signals: false });
-  await trips.start({});
-  await until('the wait', async () => (await client.queue('trip').counts()).delayed === 1);
-  const orders = client.queue('order');
-  await Promise.all(Array.from({ length: QUEUE_LIST_MAX }, () => orders.send('{}', { delayMs: 3_600_000 })));
-  // A worker runs a job that has only received a signal.
-  await orders.signal(await orders.send('{}', { delayMs: 3_600_000 }), 'paid', true);
-  expect(await checkOfJobs(cluster)).toMatchObject({ state: 'ready' });
-
-  const id = await storeJobWithSteps(client, 'order');
-  await storeJobWithSteps(client, 'order', 'order-42');
-  expect(await checkOfJobs(cluster)).toMatchObject({
-    state: 'wait',
-    detail: `2 jobs are half-finished, in "order" (${id}, "order-42"): let their workers finish them first, since upgraded nodes refuse those workers`,
-  });
-});
-
-test('the upgrade check counts the jobs with steps, and their queues, that it does not name', async () => {
+test('the upgrade check says that it could not check the logins without the permission', async () => {
   await using cluster = await InProcessCluster.start(1);
   await using client = connect(cluster.address(1));
-  for (const queue of 'aaaaaaabcdefg') await storeJobWithSteps(client, queue);
-  expect((await checkOfJobs(cluster)).detail).toMatch(
-    /^13 jobs are half-finished, in "a" \((\d+, ){4}\d+ and 2 more\), .*"e" \(\d+\) and 2 more\. /,
-  );
-});
-
-test('a dead letter with steps fails the upgrade check until the switch, and is then a note', async () => {
-  await using cluster = await InProcessCluster.create(1);
-  await cluster.startNode(1, { protocol: PROTOCOL_VERSION_MIN });
-  await using client = connect(cluster.address(1));
-  const endpoints = [cluster.address(1)];
-  await run(['queue', 'signal', 'order', String(await storeJobWithSteps(client, 'order')), 'paid'], {
-    endpoints,
-  });
-  await (await client.queue('order').receive())[0]?.giveBack({ isFinal: true });
-  expect(await checkOfJobs(cluster)).toMatchObject({
-    state: 'wait',
-    detail: expect.stringContaining('Retry or delete the 1 dead letter'),
-  });
-  await cluster.stop(1);
-  await cluster.startNode(1);
-  await until('the switch', () => cluster.nodes.get(1)?.status().clusterVersion === PROTOCOL_VERSION);
-  expect(await checkOfJobs(cluster)).toMatchObject({
-    status: 0,
-    state: 'note',
-    detail: expect.stringMatching(/^1 job is half-finished, in "order" .*queue show QUEUE ID/),
-  });
-});
-
-test('the upgrade check says that it could not check the jobs without the permission', async () => {
-  await using cluster = await InProcessCluster.start(1);
-  await using client = connect(cluster.address(1));
-  await storeJobWithSteps(client, 'order');
   await client.auth.addRole('members', { read: ['cluster'] });
   await client.auth.addUser('anonymous', { roles: ['members'] });
   await client.auth.addUser('ann', { roles: ['admin'] });
   await client.auth.createToken('ann');
   await client.auth.setMode('on');
-  expect(await checkOfJobs(cluster)).toMatchObject({
+  const { stdout } = await run(['upgrade', 'check', '--json'], { endpoints: [cluster.address(1)] });
+  expect(JSON.parse(stdout)).toContainEqual({
+    check: 'logins',
     state: 'unknown',
     detail: 'could not check: run this as an administrator',
   });
