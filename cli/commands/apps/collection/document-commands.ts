@@ -163,7 +163,7 @@ function addIncrementCommand(parent: Command): void {
         defined !== undefined || isAny(shapes.united) ? undefined : await collection.get(key, cli.call);
       const old = stored && (summandAt(name, stored, field) ?? 0);
       if (typeof old === 'number')
-        await checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
+        checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
       const value = await (defined ?? collection).increment(key, field, flags.by, cli.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));

@@ -175,7 +175,7 @@ async function writeMany(
   const defined = await openDefined(cli, name, flags);
   const collection = defined ?? selected.collection;
   if (patch !== undefined && defined === undefined)
-    await checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
+    checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
     question: `${verb} them?`,

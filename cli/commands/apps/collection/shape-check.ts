@@ -26,16 +26,16 @@ export function addForceFlag(command: Command): Command {
  *
  * @throws CommandFailure BAD_USAGE for a wrong kind or enum value, or an unknown or missing field, unless it is forced
  */
-export async function checkWrite(
+export function checkWrite(
   shapes: PublishedShapes,
   document: unknown,
   stored: unknown,
   { force = false }: ForceFlag,
-): Promise<void> {
+): void {
   const json = toJson(document);
   const before = toJson(stored);
   if (!isDeepStrictEqual(json, before)) refuseStaleFields(shapes, { force });
-  const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
+  const issues = checkShape(shapes.united, json, before);
   if (!force && issues.length > 0) {
     const message = printable(issues.map((issue) => issue.message).join('; '));
     const advice =

@@ -15,7 +15,6 @@ import {
   isAny,
   shapeAt,
 } from '../../../../src/client/collection/shape/shape-variants.ts';
-import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printable } from '../../../output/printable.ts';
@@ -98,12 +97,9 @@ export async function findConditionWarning(
   const isOrdered = ORDERS.has(operator);
   const candidates = isOrdered ? values.filter((value) => !Number.isNaN(compare(value, values[0]))) : values;
   if (isDeclared && !isAny(shape)) {
-    const allows = (field: Shape): boolean => {
-      const kinds = field.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
-      return candidates.some((value) => accepts(isOrdered ? kinds : field, toJson(value)));
-    };
-    if (values[0] === null || allows(shape)) return undefined;
-    if (allows(shapeAt(await knownFields.shapes.withDerivedKinds(used, Infinity), path))) return undefined;
+    const kinds = shape.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
+    const isAllowed = candidates.some((value) => accepts(isOrdered ? kinds : shape, toJson(value)));
+    if (values[0] === null || isAllowed) return undefined;
     return {
       message: `--where ${text}: the schema has ${describeShape(shape)} in ${path}`,
       isMistake: true,

@@ -50,12 +50,11 @@ export const followCollections: ViewSource = async function* follow(context) {
     const key = parseExactJson(keyJson) as DocumentKey;
     const stored = await open.collection.get(key, read);
     history ??= new DocumentHistory(open, key, scope.signal);
-    const shape = await shapes.withDerivedKinds(shapes.united);
     const document = {
       key,
       version: stored ? versionOf(stored) : '',
       fields: shownFields(stored ?? {}),
-      shape,
+      shape: shapes.united,
       derivesFields: shapes.derivesFields,
     };
     return { ...data, document, history: { changes: history.changes, problem: history.problem } };

@@ -9,28 +9,12 @@ import { type PlainObject, toJson } from '../plain-objects.ts';
 import { applyDefaults, hasDefaults } from './apply-defaults.ts';
 import { checkShape, type ShapeIssue } from './check-shape.ts';
 import { mayBeMissing } from './may-be-missing.ts';
-import {
-  accepts,
-  ANY,
-  fieldShape,
-  hasKind,
-  isAny,
-  itemShape,
-  itemsOf,
-  kindOf,
-  shapeAt,
-} from './shape-variants.ts';
-
-/** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
-type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
+import { accepts, ANY, fieldShape, isAny, itemShape, itemsOf, kindOf, shapeAt } from './shape-variants.ts';
 
 /** In a computed path, this stands for every item of a list or a set, and for the entries of a map. */
 export const EACH_ITEM = '*';
 /** The computed path that stands for those which cannot be published: too many, or with a dot in a name. */
 export const ANY_PATH = '**';
-
-/** Number of documents that show which kinds `derive` stores. All are read only before a value is refused. */
-const SAMPLE_DOCUMENTS = 100;
 
 /** What tools may assume about a collection, from its published shapes and, where those leave a doubt, its documents. */
 export class PublishedShapes {
@@ -45,13 +29,17 @@ export class PublishedShapes {
   readonly #newest: Shape;
   #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
-  readonly #completed = new Map<Shape, Promise<Shape>>();
 
-  /** @param shapes - the newest first */
+  /** @param shapes - the newest first. One with `derivesAnyField` allows any document. */
   constructor(shapes: readonly Shape[], scan: () => AsyncIterable<unknown>) {
-    this.united = shapes.length === 0 ? ANY : shapes.flat();
-    this.#newest = shapes[0] ?? ANY;
-    this.derivesFields = this.#newest.some(({ derived, derivesAnyField }) => derived ?? derivesAnyField);
+    const binding = shapes.map((shape) =>
+      shape.some(({ derivesAnyField }) => derivesAnyField) ? ANY : shape,
+    );
+    this.united = shapes.length === 0 ? ANY : binding.flat();
+    this.#newest = binding[0] ?? ANY;
+    this.derivesFields = (shapes[0] ?? ANY).some(
+      ({ derived, derivesAnyField }) => derived ?? derivesAnyField,
+    );
     const defaults = [...new Set(shapes.map(([first]) => JSON.stringify(first?.defaults ?? [])))].map(
       (text) => JSON.parse(text) as Shape,
     );
@@ -97,10 +85,10 @@ export class PublishedShapes {
     let used = this.#newest;
     for await (const document of isSettled(used) ? [] : this.#scan()) {
       const before = used;
-      used = widened(used, toJson(document), this.united, olderVariants);
+      used = widened(used, toJson(document), this.united);
       if (used !== before && isSettled(used)) break;
     }
-    return this.withDerivedKinds(used);
+    return used;
   }
 
   /**
@@ -145,44 +133,13 @@ export class PublishedShapes {
       .filter(({ path }) => !remaining.has(path))
       .map(({ path, message }) => ({ isError: false, path, message: `by the newest schema, ${message}` }));
   }
-
-  /** Under a `derive` without `derived`, adds the kinds that the first documents have. */
-  async withDerivedKinds(shape: Shape, documentsMax: number = SAMPLE_DOCUMENTS): Promise<Shape> {
-    let result = shape;
-    let count = 0;
-    for await (const document of shape.some(({ derivesAnyField }) => derivesAnyField) ? this.#scan() : []) {
-      result = widened(result, toJson(document), [], storedKind);
-      if (++count >= documentsMax) break;
-    }
-    return result;
-  }
-
-  /** Returns the shape by which to check a write. It reads documents only if `base` would refuse the write. */
-  async forWrite(json: unknown, stored: unknown, base: Shape = this.united): Promise<Shape> {
-    const permits = (shape: Shape): boolean =>
-      !checkShape(shape, json, stored).some(({ isError }) => isError);
-    // The result of `inUse` already has the sample.
-    const sampled = base !== this.united || permits(base) ? base : await this.withDerivedKinds(base);
-    if (permits(sampled)) return sampled;
-    const completed = this.#completed.get(base) ?? this.withDerivedKinds(base, Infinity);
-    this.#completed.set(base, completed);
-    return completed;
-  }
 }
 
-function olderVariants(json: unknown, _: Shape, older: Shape): Shape {
-  return older.filter((variant) => accepts([variant], json));
-}
-
-function storedKind(json: unknown, shape: Shape): Shape {
-  return shape.length === 0 || hasKind(shape, kindOf(json)) ? [] : [{ kind: kindOf(json), items: ANY }];
-}
-
-/** Returns the shape with the additions for a stored value and its parts; the same object if there are none. */
-function widened(shape: Shape, json: unknown, older: Shape, addition: Addition): Shape {
+/** Returns the shape with the variants of `older` that a stored value and its parts need; the same object if there are none. */
+function widened(shape: Shape, json: unknown, older: Shape): Shape {
   if (isAny(shape)) return shape;
   if (!accepts(shape, json)) {
-    const added = addition(json, shape, older);
+    const added = older.filter((variant) => accepts([variant], json));
     return added.length === 0
       ? shape
       : [...(shape.length === 0 ? [{ kind: 'absent' } as const] : shape), ...added];
@@ -190,17 +147,14 @@ function widened(shape: Shape, json: unknown, older: Shape, addition: Addition):
   const kind = kindOf(json);
   if (kind === 'list' || kind === 'set') {
     const before = itemShape(shape);
-    const items = itemsOf(json).reduce<Shape>(
-      (each, item) => widened(each, item, itemShape(older), addition),
-      before,
-    );
+    const items = itemsOf(json).reduce<Shape>((each, item) => widened(each, item, itemShape(older)), before);
     return items === before
       ? shape
       : shape.map((variant) => (variant.kind === kind ? { kind, items } : variant));
   }
   return Object.entries(fieldsOf(json) ?? {}).reduce((result, [name, value]) => {
     const before = fieldShape(result, name);
-    const field = widened(before, value, fieldShape(older, name), addition);
+    const field = widened(before, value, fieldShape(older, name));
     if (field === before) return result;
     // `fieldShape` unites the objects, so one of them is enough.
     const at = result.findIndex((variant) => variant.kind === kind);

@@ -270,7 +270,7 @@ test('an older shape permits writes, but counts for imports and filters only whi
 
 const derive = ({ id }: { id: number }) => (id === 200 ? { day: 'never' } : {});
 
-test('under the shape of a derive without derived from 0.22, writes are refused, and --where accepts a kind once it is stored', async () => {
+test('under the shape of a derive without derived from 0.22, writes are refused, and --where goes by the stored kinds', async () => {
   const { client, kvorum, file } = await shell();
   const defined = defineThings(z.object({ id: z.number(), day: z.date() }));
   await client.collection(defined).ready();
