@@ -151,6 +151,7 @@ test('clients cannot forge the caller header, or replay it for another request',
   const otherGate = await startKeyGate();
   const forged = [
     `${id}.${Buffer.from(admin).toString('base64url')}.${proof}`,
+    Buffer.from(admin).toString('base64url'),
     `${id}.${payload}.`,
     `${id}.${payload}.AAAA`,
     `none.${payload}.${proof}`,
@@ -167,6 +168,8 @@ test('clients cannot forge the caller header, or replay it for another request',
     if (!isRight) expect([headers, await ask('/orders/1', headers)]).toEqual([headers, 'nobody']);
   }
   expect(await ask('/orders/1', both)).toMatchObject({ id: 'billing' });
+  expect(await ask('/orders/1', { ...both, [HEADER]: payload })).toMatchObject({ id: 'billing' });
+  expect(await ask('/orders/1', { [HEADER]: payload })).toBe('nobody');
   expect(await ask('/orders/1', { [HEADER]: sealed })).toBe('nobody');
   expect(await ask('/orders/2', both)).toBe('nobody');
   expect(await ask('/orders/1?all=1', both)).toBe('nobody');
