@@ -1,5 +1,3 @@
-import { PROTOCOL_VERSION } from '../lib/base/version.ts';
-
 type Metadata = Readonly<Record<string, string>>;
 
 /**
@@ -8,11 +6,7 @@ type Metadata = Readonly<Record<string, string>>;
  * @param responseMs - its timeout for routes that set none, unless that is the built-in one
  */
 export function gatewayMetadata(responseMs: number | undefined): Metadata {
-  return {
-    // Commands of the previous release take a gateway without this field for one with other defaults.
-    configVersion: String(PROTOCOL_VERSION),
-    ...(responseMs !== undefined && { responseTimeoutMs: String(responseMs) }),
-  };
+  return responseMs === undefined ? {} : { responseTimeoutMs: String(responseMs) };
 }
 
 /** Returns each gateway's timeout in ms for routes that set none; undefined stands for the built-in one. */

@@ -130,7 +130,7 @@ export const DAILY: readonly string[] = [
   'test/system/releases/backups.long.test.ts',
   'test/system/releases/byte-order-marks.long.test.ts',
   'test/system/releases/gateway-configurations.long.test.ts',
-  'test/system/releases/revision-messages.long.test.ts',
+  'test/system/releases/expired-keys.long.test.ts',
   'test/system/releases/side-by-side.long.test.ts',
   'test/system/releases/upgrade-with-rollback.long.test.ts',
   'test/testing/simulation/faults/machine-upgrade.io.test.ts',

@@ -10,7 +10,7 @@ interface NodeStages {
   readonly nodeId: number;
   readonly endpoint: string;
   readonly role: string;
-  readonly stages: readonly StageReport[];
+  readonly stages: readonly Omit<StageReport, 'buckets'>[];
 }
 
 const HEADINGS = [

@@ -3,7 +3,6 @@ import type { Command } from 'commander';
 import { expectOk } from '../../../src/client/access/request-node.ts';
 import { shareText } from '../../../src/client/cluster/cost-table.ts';
 import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
-import { StoreError } from '../../../src/lib/base/errors.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 import type { SpaceUsage, UsageKind, UsageRow } from '../../../src/wire/space-usage.ts';
@@ -60,26 +59,15 @@ async function readUsage(
   prefix: string | undefined,
 ): Promise<{ readonly status: NodeStatus; readonly usage: SpaceUsage }> {
   const reports = await client.statusAll(call);
-  const nodes = reports
+  const [node] = reports
     .filter((report) => 'status' in report)
     .sort(({ status: one }, { status: other }) => rankOf(other) - rankOf(one));
-  if (nodes.length === 0) throw noResponseError(evaluateCluster({ reports }));
+  if (node === undefined) throw noResponseError(evaluateCluster({ reports }));
   const path = prefix === undefined ? '/usage' : `/usage?${new URLSearchParams({ prefix }).toString()}`;
   const signal = AbortSignal.any([call.signal, AbortSignal.timeout(Math.max(call.timeoutMs, MEASURE_MS))]);
-  for (const { endpoint, status } of nodes) {
-    const response = await client.requestNode(endpoint, {
-      method: 'GET',
-      path,
-      signal,
-      member: status.nodeId,
-    });
-    if (response.statusCode !== 404)
-      return { status, usage: (await readJson(await expectOk(response))) as SpaceUsage };
-    response.resume();
-  }
-  throw new StoreError('CONFIG_INVALID', 'the nodes are too old to report their usage', {
-    advice: 'Upgrade a node to release 0.24.',
-  });
+  const { endpoint, status } = node;
+  const response = await client.requestNode(endpoint, { method: 'GET', path, signal, member: status.nodeId });
+  return { status, usage: (await readJson(await expectOk(response))) as SpaceUsage };
 }
 
 function rankOf({ role, revision }: NodeStatus): number {

@@ -36,7 +36,7 @@ export async function findUser(
 }
 
 /** Whether this is the user's password. A wrong one is reported like a failed login. */
-export async function hasPassword(
+async function hasPassword(
   { client, passwords, onLoginFailed }: ShopDependencies,
   { userId, name }: User,
   password: string,

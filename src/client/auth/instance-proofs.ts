@@ -16,7 +16,7 @@ import {
 } from '../../lib/passwords/instance-proof.ts';
 import { AbortScope } from '../../lib/process/abort-scope.ts';
 import { waitAtMost } from '../../lib/process/retry.ts';
-import { expectOk, readResponseError } from '../access/request-node.ts';
+import { expectOk } from '../access/request-node.ts';
 import type { Client } from '../client.ts';
 
 /** Time in ms for which the nodes are asked in all. */
@@ -26,8 +26,6 @@ const NEXT_NODE_MS = 250;
 
 /** What the cluster says about a request to an instance. */
 export type AccessDecision = Omit<ProofDecision, 'nodeId'>;
-
-const UPGRADING: AccessDecision = { isValid: false, isEnforced: true, isUpgrading: true };
 
 /** Signs proofs for a client's user. Use it for one task, since it does not notice that its key's node has stopped. */
 export class ProofSigner {
@@ -62,29 +60,13 @@ export async function verifyProof(
 ): Promise<AccessDecision | undefined> {
   // An in-memory store has no nodes, and so issues no keys.
   if (client.channel.request === undefined)
-    return { isValid: false, isEnforced: (await client.auth.mode()) === 'on', isUpgrading: false };
+    return { isValid: false, isEnforced: (await client.auth.mode()) === 'on' };
   const member = parseProof(proof)?.nodeId;
   const query = new URLSearchParams(member === undefined ? {} : { proof, service, instance });
-  let hasEarlierNode = false;
-  let hasUpgradedNode = false;
-  const decision = await askNodes(
-    client,
-    { path: `${PROOF_PATH}?${query.toString()}`, member },
-    async (response) => {
-      if (response.statusCode === 404) {
-        // A node of the previous release lacks the route. A proxy's 404 has no such code.
-        if ((await readResponseError(response)).code === 'BAD_REQUEST') hasEarlierNode = true;
-        return undefined;
-      }
-      const found = await readJson<ProofDecision>(response);
-      if (found.isValid || (!found.isUpgrading && found.nodeId === (member ?? found.nodeId))) return found;
-      // A node that is behind still reports an upgrade that the others have completed.
-      if (found.isUpgrading) hasEarlierNode = true;
-      else hasUpgradedNode = true;
-      return undefined;
-    },
-  );
-  return decision ?? (hasEarlierNode && !hasUpgradedNode ? UPGRADING : undefined);
+  return await askNodes(client, { path: `${PROOF_PATH}?${query.toString()}`, member }, async (response) => {
+    const found = await readJson<ProofDecision>(response);
+    return found.isValid || found.nodeId === (member ?? found.nodeId) ? found : undefined;
+  });
 }
 
 async function readJson<Body>(response: IncomingMessage): Promise<Body> {

@@ -9,7 +9,6 @@ import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts'
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
-import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, type Bytes, fromBinary, toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { KeyValue } from '../kv/key-value.ts';
@@ -49,14 +48,6 @@ export interface KeySnapshot {
   readonly revision: Revision;
   /** The entries by their keys, which are binary strings. */
   readonly entries: ReadonlyMap<string, KeyValue>;
-}
-
-/** What a replacement records in the kept history. */
-export interface ReplacementNote {
-  /** The caller's message. A cluster below protocol 23 refuses it. */
-  readonly message: string | undefined;
-  /** What is recorded otherwise, if the cluster supports it. */
-  readonly defaults: RevisionNote;
 }
 
 /** Maximum number of keys that one replacement writes. Its two comparisons are parts of the transaction too. */
@@ -128,7 +119,7 @@ export async function replaceKeys(
   channel: ClusterChannel,
   { keys, revision, entries }: KeySnapshot,
   wanted: KeyValues,
-  { message, defaults }: ReplacementNote,
+  note: RevisionNote,
   options: CallOptions & Pick<WriteOptions, 'fence'>,
 ): Promise<Replacement> {
   const differences = compareValues(entries, wanted);
@@ -142,23 +133,15 @@ export async function replaceKeys(
     ? txn.if(keys, 'modRevision', '=', entries.get(toBinary(keys))?.modRevision ?? 0)
     : txn.if(keys, 'modRevision', '<', revision + 1).if(keys, 'count', '=', entries.size);
   const request = unchanged.do(writes).request as TxnRequest;
-  const send = (note: RevisionNote): Promise<Replacement> =>
-    sendTxn(channel, { ...request, ...note }, options, (reply): Replacement => {
-      const outcome = reply.result as TxnResult;
-      if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: true });
-      return outcome.succeeded
-        ? { kind: 'replaced', revision: reply.revision, differences }
-        : { kind: 'conflict', since: revision };
-    }).catch((error: unknown) => Promise.reject(explainSize(error, differences)));
   // Without differences, there is no revision to describe.
-  if (differences.length === 0) return send({});
-  try {
-    return await send({ ...defaults, ...withoutUndefined({ message }) });
-  } catch (error) {
-    const isOldCluster = error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED';
-    if (isOldCluster && message === undefined) return send({});
-    throw error;
-  }
+  const noted = differences.length === 0 ? request : { ...request, ...note };
+  return await sendTxn(channel, noted, options, (reply): Replacement => {
+    const outcome = reply.result as TxnResult;
+    if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: true });
+    return outcome.succeeded
+      ? { kind: 'replaced', revision: reply.revision, differences }
+      : { kind: 'conflict', since: revision };
+  }).catch((error: unknown) => Promise.reject(explainSize(error, differences)));
 }
 
 function checkDifferences(

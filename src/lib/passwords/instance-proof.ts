@@ -37,8 +37,6 @@ export interface ProofDecision {
   readonly isValid: boolean;
   /** Whether authentication is on. */
   readonly isEnforced: boolean;
-  /** Whether members or commands of a release without proofs may still be at work. */
-  readonly isUpgrading: boolean;
 }
 
 /** Returns the proof for one instance, as `NODE.KEY.SIGNATURE`. */

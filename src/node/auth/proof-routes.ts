@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { REGISTRY_REQUESTS } from '../../core/machine/features/registry/registry-requests.ts';
-import { readVersion } from '../../core/machine/framework/root-records.ts';
 import { authMode, missingPermission } from '../../core/machine/root/auth/authorize.ts';
 import { ANONYMOUS } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
@@ -45,8 +44,6 @@ interface ProofState extends ProofSource {
 const ISSUED_KEYS_MAX = 1_000;
 const ID_BYTES = 12;
 const SECRET_BYTES = 32;
-/** The last cluster version whose nodes and commands know no proofs. */
-const VERSION_WITHOUT_PROOFS = 22;
 
 /** Creates the routes `GET /proof-key` and `GET /proof`. Keys are in this node's memory only. */
 export function proofRoutes(source: ProofSource): readonly HttpRoute[] {
@@ -102,7 +99,6 @@ function verifyProof(
       isEqualInConstantTime(proof, signProof(known.key, { service, id: instance })) &&
       mayLookUp(tree, known.caller, service),
     isEnforced: authMode(tree) === 'on',
-    isUpgrading: readVersion(tree) === VERSION_WITHOUT_PROOFS,
   };
   return { status: 200, body };
 }

@@ -21,7 +21,7 @@ type Refusal = readonly [status: number, message: string];
 /** Maximum number of requests about which an instance asks the nodes at once. */
 const VERIFICATIONS_MAX = 32;
 
-const WITHOUT_STORE: AccessDecision = { isValid: false, isEnforced: false, isUpgrading: false };
+const WITHOUT_STORE: AccessDecision = { isValid: false, isEnforced: false };
 const BUSY: Refusal = [503, 'too many callers are being checked: try again'];
 const UNDECIDED: Refusal = [503, 'no node can check the caller now: try again later'];
 const REFUSED: Refusal = [403, 'read the recorded requests with `npx kvorum trace`, or in the dashboard'];
@@ -49,8 +49,6 @@ export class RequestsGuard {
     if (decision === undefined) return UNDECIDED;
     if (decision.isValid) return undefined;
     const { trustedNetwork } = this.#options;
-    // Until all nodes are upgraded, a command may be unable to get a proof.
-    if (decision.isUpgrading) return undefined;
     const isTrusted = isTrustedCaller(request, { trustedNetwork }) && hasOwnHost(request, { trustedNetwork });
     return isTrusted && !decision.isEnforced ? undefined : REFUSED;
   }

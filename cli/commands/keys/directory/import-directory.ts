@@ -64,7 +64,9 @@ export async function importDirectory(
   if (paths.length === 0)
     throw badUsage(`${printable(directory)} has no files to import; nothing was changed`);
   const checkout = flags.git && message === undefined ? GitCheckout.find(directory) : undefined;
-  const defaults = withoutUndefined({ message: checkout?.describe(isSelected, { hasIgnored }) });
+  const revisionNote = withoutUndefined({
+    message: message ?? checkout?.describe(isSelected, { hasIgnored }),
+  });
   const options = { ...cli.call, ...withoutUndefined({ revision: flags.ifRev }) };
   const current = await readKeySnapshot(cli.client.kv, { prefix }, options);
   const files = paths.map((path) => ({ path, key: prefix + path, source: join(directory, path) }));
@@ -81,7 +83,7 @@ export async function importDirectory(
   if (flags.git) checkPruned(directory, pruned);
   await warnUnlessKept(cli, { prefix }, flags);
   const change = async ({ client, call }: CliContext): Promise<Replaced> =>
-    requireReplaced(await replaceKeys(client.channel, current, wanted, { message, defaults }, call));
+    requireReplaced(await replaceKeys(client.channel, current, wanted, revisionNote, call));
   if (flags.dryRun === true) {
     await checkDryRun(cli, flags, change);
     return printDryRun(flags, differenceLines(compareValues(current.entries, wanted)), { skipped });

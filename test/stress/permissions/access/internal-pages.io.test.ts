@@ -8,7 +8,6 @@ import { Dashboard } from '../../../../src/apps/dashboard/dashboard.ts';
 import { ProofSigner } from '../../../../src/client/auth/instance-proofs.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import { PROTOCOL_VERSION_MIN } from '../../../../src/lib/base/version.ts';
 import { PROOF_TTL_MS, type ProofKey, signProof } from '../../../../src/lib/passwords/instance-proof.ts';
 import { proofRoutes } from '../../../../src/node/auth/proof-routes.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
@@ -162,13 +161,13 @@ test('a proof expires', async () => {
   expect(await verify!.handle(request)).toMatchObject({ body: { isValid: false } });
 });
 
-test('recorded requests can be traced without a quorum, and without a proof until the nodes are upgraded', async () => {
-  const cluster = await DisturbedCluster.start(2, {}, PROTOCOL_VERSION_MIN);
+test('recorded requests can be traced without a quorum', async () => {
+  const cluster = await DisturbedCluster.start(2);
   await cluster.admin.auth.addUser('root', { roles: ['admin'] });
   await cluster.admin.auth.createToken('root');
   await cluster.enableAuth();
   const { statuses, requestId } = await startInstances(cluster.admin);
-  expect(await statuses()).toEqual([200, 200]);
+  expect(await statuses()).toEqual([403, 403]);
   await cluster.stop(2);
   expect((await findRequest(cluster.admin, requestId)).requests).toHaveLength(2);
   await cluster.heal();

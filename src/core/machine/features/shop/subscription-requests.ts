@@ -1,6 +1,5 @@
 import { field } from '../../framework/field.ts';
 import type { PermissionCheck } from '../../framework/requests.ts';
-import { SINCE } from '../../framework/since.ts';
 import { JOB_QUEUES } from '../../store/auth/auth-requests.ts';
 import { type CommandDeclarations, SHOP } from './shop-fields.ts';
 import * as limits from './shop-limits.ts';
@@ -19,7 +18,7 @@ const subscription = {
 };
 
 /** A full store accepts both commands, since subscriptions are few, and a worker that subscribes must be able to start. */
-const rules = { space: 'none', subject: 'none', since: SINCE.orderServices as number, needs } as const;
+const rules = { space: 'none', subject: 'none', needs } as const;
 
 /** Commands about subscriptions. */
 export const SUBSCRIPTION_COMMANDS: CommandDeclarations<SubscriptionCommand> = {

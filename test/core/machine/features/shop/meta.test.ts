@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { META_BYTES_MAX, META_DEPTH_MAX } from '../../../../../src/core/machine/features/shop/shop-limits.ts';
-import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
+import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
 import { all } from '../../store.ts';
 import { passwordHash, ShopStore } from './shop-store.ts';
 
@@ -9,7 +9,7 @@ const lines = [{ sku: 'mug', quantity: 1 }];
 const meta = { note: 'for Bob' };
 
 function open(): { readonly shop: ShopStore; readonly userId: number; readonly productId: number } {
-  const shop = new ShopStore(SINCE.orderServices);
+  const shop = new ShopStore(PROTOCOL_VERSION);
   return { shop, userId: shop.register('ada'), productId: shop.add('mug', 9) };
 }
 
