@@ -3,7 +3,6 @@ import type { IndexValue } from '../../../../src/client/collection/define-collec
 import { nested, patched } from '../../../../src/client/collection/plain-objects.ts';
 import type { AnyOf } from '../../../../src/client/collection/queries/index-range.ts';
 import type { IndexField } from '../../../../src/client/collection/queries/value-readings.ts';
-import { isAny } from '../../../../src/client/collection/shape/shape-variants.ts';
 import { summandAt } from '../../../../src/client/collection/writes/increment.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
@@ -17,7 +16,7 @@ import { printable } from '../../../output/printable.ts';
 import { onCollection } from './on-collection.ts';
 import { openForCommand, selectDocuments } from './query-flags.ts';
 import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
-import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
+import { addForceFlag, checkWrite, type ForceFlag, restrictsWrites } from './shape-check.ts';
 import { typedValue } from './typed-value.ts';
 
 export const KEY_HELP = `
@@ -160,7 +159,7 @@ function addIncrementCommand(parent: Command): void {
       const shapes = await cli.client.collections.shapesOf(name, cli.call);
       const defined = await openDefined(cli, name, flags);
       const stored =
-        defined !== undefined || isAny(shapes.united) ? undefined : await collection.get(key, cli.call);
+        defined !== undefined || !restrictsWrites(shapes) ? undefined : await collection.get(key, cli.call);
       const old = stored && (summandAt(name, stored, field) ?? 0);
       if (typeof old === 'number')
         checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { toJson } from '../../../../src/client/collection/plain-objects.ts';
 import { checkShape } from '../../../../src/client/collection/shape/check-shape.ts';
 import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
+import { isAny } from '../../../../src/client/collection/shape/shape-variants.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { printWarning } from '../../../output/output.ts';
@@ -19,6 +20,11 @@ export function addForceFlag(command: Command): Command {
     '--force',
     "write values that the collection's published shape does not allow, and leave derived fields as they are",
   );
+}
+
+/** Whether `checkWrite` may refuse a write. A collection may derive fields although its shapes allow any document. */
+export function restrictsWrites({ derivesFields, united }: PublishedShapes): boolean {
+  return derivesFields || !isAny(united);
 }
 
 /**

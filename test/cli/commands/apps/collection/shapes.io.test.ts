@@ -284,6 +284,7 @@ test('under the shape of a derive without derived from 0.22, writes are refused,
   const lines = [
     'put things {"id":150,"day":"a"}',
     'update things 151 {"day":"b"}',
+    'increment things 151 visits',
     'update-many things id --equal 152 --set {"day":"c"} --yes',
     `import things ${file('a.jsonl', '{"id":153,"day":"d"}')} --yes`,
     `import things ${file('a.csv', 'id,day\n154,e\n')} --yes`,
