@@ -21,8 +21,8 @@ function declareNewRequests(): void {
     ...SHOP_REQUESTS,
     commands: { ...commands, 'set-order-meta': { ...commands['set-order-meta'], since: PROTOCOL_VERSION } },
     later: { force: PROTOCOL_VERSION },
-  } as Requests);
-  onTestFinished(() => void declared.set(name, SHOP_REQUESTS as Requests));
+  });
+  onTestFinished(() => void declared.set(name, SHOP_REQUESTS));
 }
 
 test.for([

@@ -47,7 +47,7 @@ test('the upgrade check says to wait for a node that is down, even in maintenanc
   expect(await client.members.release(2)).toBe(true);
 });
 
-test('the upgrade check says that it could not check the logins without the permission', async () => {
+test('the upgrade check says that it could not check the gateway without the permission', async () => {
   await using cluster = await InProcessCluster.start(1);
   await using client = connect(cluster.address(1));
   await client.auth.addRole('members', { read: ['cluster'] });
@@ -57,7 +57,7 @@ test('the upgrade check says that it could not check the logins without the perm
   await client.auth.setMode('on');
   const { stdout } = await run(['upgrade', 'check', '--json'], { endpoints: [cluster.address(1)] });
   expect(JSON.parse(stdout)).toContainEqual({
-    check: 'logins',
+    check: 'gateway',
     state: 'unknown',
     detail: 'could not check: run this as an administrator',
   });
