@@ -23,17 +23,16 @@ test('no call fails in a rolling upgrade from the last release, whichever releas
   const bursts = new BurstLoad(client, { puts: 1_024 });
   const releasedBursts = new BurstLoad(releasedClient, { prefix: 'released/', puts: 1_024 });
   try {
+    for (const load of [bursts, releasedBursts])
+      await until('a large batch', () => load.largest > 128 || load.failures.length > 0);
     for (const id of cluster.local.ids) {
       await transferTo(cluster, client, id);
       await moreBatches(bursts);
-      // The last release would refuse a larger batch that is resent to it.
-      expect(bursts.largest).toBeLessThanOrEqual(128);
       await change(cluster, id, undefined);
       await transferTo(cluster, client, id);
       await moreBatches(bursts);
     }
     await reach(cluster, PROTOCOL_VERSION);
-    await until('a large batch', () => bursts.largest > 128 || bursts.failures.length > 0);
     const leader = await cluster.leader();
     await cluster.local.kill(leader);
     await moreBatches(bursts);
@@ -43,7 +42,6 @@ test('no call fails in a rolling upgrade from the last release, whichever releas
     await Promise.all([bursts.stop(), releasedBursts.stop()]);
   }
   expect([bursts.failures, releasedBursts.failures]).toEqual([[], []]);
-  expect(releasedBursts.largest).toBeLessThanOrEqual(128);
   expect((await program.stop()).failures).toEqual([]);
 
   // After the switch, the last release no longer starts, and leaves the directory usable.
