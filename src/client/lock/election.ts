@@ -1,5 +1,10 @@
 import { LOCK_REQUESTS, type LockHolder, LOCKS } from '../../core/machine/store/lock/lock-requests.ts';
+import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { checkArguments, readOptions } from '../../lib/base/read-options.ts';
+import { AbortScope } from '../../lib/process/abort-scope.ts';
+import { performance } from '../../lib/process/node-globals.ts';
+import { Backoff, sleep } from '../../lib/process/retry.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
 import { bytesText, toBinary, type Bytes } from '../bytes.ts';
 import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -8,9 +13,26 @@ import { nextEvent } from '../next-event.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import type { HeldLock } from './held-lock.ts';
 import { LOCK_OPTIONS, type LockOptions, type LockSource } from './lock-acquirer.ts';
-import { checkWork, type LockedWork, runWithLock } from './run-with-lock.ts';
+import { checkWork, type LockedWork, type LockOutcome, runWithLock } from './run-with-lock.ts';
 
 const CALLBACK_ADVICE = 'To run a function while leading, call election.lead(value, work).';
+/** Minimum and maximum backoff in ms before `lead` campaigns again after an outage. */
+const BACKOFF_MIN_MS = 100;
+const BACKOFF_MAX_MS = 10_000;
+/** The errors that say that the cluster is unavailable or busy. A session expires only if it could not be renewed. */
+const OUTAGE_CODES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'NOT_LEADER',
+  'NO_LEADER',
+  'LEADERSHIP_LOST',
+  'READ_UNCONFIRMED',
+  'TOO_BUSY',
+  'SHUTTING_DOWN',
+  'SESSION_EXPIRED',
+  'SESSION_LIMIT',
+  'CONNECTION_LIMIT',
+  'UNREACHABLE',
+  'TIMEOUT',
+]);
 
 /** Leader of an election. */
 export interface Leader {
@@ -39,7 +61,8 @@ export class Election {
   /**
    * Campaigns, and runs `work` while this process leads. After a lost leadership, it waits for `work` to end, ignores its
    * result or error, and campaigns again. If `work` ends while this process still leads, it resigns, and returns the
-   * result or throws the error. `timeoutMs` limits each campaign.
+   * result or throws the error. But after a `StoreError` that says that the cluster is unavailable or busy, it resigns,
+   * warns, and campaigns again with backoff. `timeoutMs` limits each campaign.
    *
    * @param value - text that other processes can read, such as an address
    * @throws StoreError ABORTED or CLOSED, but never while `work` is running
@@ -47,9 +70,49 @@ export class Election {
   async lead<Result>(value: Bytes, work: LockedWork<Result>, options: LockOptions = {}): Promise<Result> {
     checkWork(work, "election.lead('10.0.0.7:80', async ({ fence, signal }) => …)");
     options = readOptions(arguments, { call: 'lead()', at: 2, known: LOCK_OPTIONS });
-    for (;;) {
-      const outcome = await runWithLock(await this.campaign(value, options), work, options.signal);
-      if (outcome.kind === 'done') return outcome.result;
+    using stop = new AbortScope(options.signal);
+    const unlisten = this.#channel.onClose(() => stop[Symbol.dispose]());
+    const backoff = new Backoff(BACKOFF_MIN_MS, BACKOFF_MAX_MS);
+    try {
+      for (;;) {
+        const startMs = performance.now();
+        const outcome = await this.#leadOnce(value, work, options);
+        if (outcome.kind === 'done') return outcome.result;
+        if (outcome.kind === 'lost') continue;
+        const { code, message } = outcome.error;
+        warnOnce(`the election ${JSON.stringify(this.name)} campaigns again after ${code}: ${message}`, {
+          code: 'KVORUM_LEADER_RESIGNED',
+          subject: `${this.name} ${code}`,
+        });
+        if (performance.now() - startMs > BACKOFF_MAX_MS) backoff.reset();
+        await sleep(backoff.nextMs(), { signal: stop.signal });
+      }
+    } finally {
+      unlisten();
+    }
+  }
+
+  /** Campaigns, and runs `work` for one term. */
+  async #leadOnce<Result>(
+    value: Bytes,
+    work: LockedWork<Result>,
+    options: LockOptions,
+  ): Promise<LockOutcome<Result> | { readonly kind: 'outage'; readonly error: StoreError }> {
+    const { signal, timeoutMs = Infinity } = options;
+    let outage: StoreError | undefined;
+    // An error is judged at once, since the release that follows it waits until the cluster has returned.
+    const judge = (error: unknown): never => {
+      if (isOutage(error, this.#channel)) outage = error;
+      throw error;
+    };
+    try {
+      const campaign = this.campaign(value, options);
+      // A caller that has limited the campaign gets its failure.
+      const lock = await (timeoutMs === Infinity ? campaign.catch(judge) : campaign);
+      return await runWithLock(lock, (scope) => Promise.try(work, scope).catch(judge), signal);
+    } catch (error) {
+      if (outage === undefined || signal?.aborted === true) throw error;
+      return { kind: 'outage', error: outage };
     }
   }
 
@@ -111,6 +174,12 @@ export class Election {
     const [holder] = expectKind(result, 'read').lock?.holders ?? [];
     return { leader: holder === undefined ? undefined : toLeader(holder), revision };
   }
+}
+
+/** A long wait, as for another lock, can also time out on a healthy cluster. */
+function isOutage(error: unknown, channel: ClusterChannel): error is StoreError {
+  if (!(error instanceof StoreError) || !OUTAGE_CODES.has(error.code)) return false;
+  return error.reason !== 'long-wait' || channel.isUnavailable === true;
 }
 
 /** Converts the holder of a lock to its public form. */

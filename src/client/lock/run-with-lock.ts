@@ -21,7 +21,7 @@ export interface LockScope {
 export type LockedWork<Result> = (scope: LockScope) => Result | PromiseLike<Result>;
 
 /** A result, or the error that reports a lock which was lost before the work ended. */
-type Outcome<Result> =
+export type LockOutcome<Result> =
   | { readonly kind: 'done'; readonly result: Result }
   | { readonly kind: 'lost'; readonly error: StoreError };
 
@@ -34,7 +34,7 @@ export async function runWithLock<Result>(
   lock: HeldLock,
   work: LockedWork<Result>,
   signal: AbortSignal | undefined,
-): Promise<Outcome<Result>> {
+): Promise<LockOutcome<Result>> {
   const stop = new AbortController();
   const sources = signal === undefined ? [lock.signal] : [lock.signal, signal];
   const unlisteners = sources.map((source) => onAbort(source, () => stop.abort(source.reason)));
@@ -96,7 +96,7 @@ export function abortedError(name: string, signal: AbortSignal | undefined): Sto
   return new StoreError('ABORTED', message, { outcome: 'not-applied', cause: signal?.reason });
 }
 
-function lostOutcome({ name }: HeldLock, cause: unknown): Outcome<never> {
+function lostOutcome({ name }: HeldLock, cause: unknown): LockOutcome<never> {
   const message = `the lock ${JSON.stringify(name)} was lost before its work ended`;
   return { kind: 'lost', error: new StoreError('LOCK_GONE', message, { outcome: 'unknown', cause }) };
 }

@@ -34,8 +34,9 @@ export class WaitDeadline {
     this.#timer = setTimeout(() => {
       const message = `lock ${JSON.stringify(name)}: it could not be acquired within ${timeoutMs} ms`;
       const advice = wait ? WAIT_ADVICE : OUTAGE_ADVICE;
+      const reason = wait ? 'long-wait' : undefined;
       this.giveUp(
-        new StoreError('TIMEOUT', message, { outcome: 'not-applied', cause: this.lastError, advice }),
+        new StoreError('TIMEOUT', message, { outcome: 'not-applied', cause: this.lastError, advice, reason }),
       );
     }, timeoutMs);
   }

@@ -1,8 +1,12 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
+import type { Client } from '../../../src/client/client.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { toLeaseId } from '../../../src/client/lease/lease-id.ts';
 import type { LockScope } from '../../../src/client/lock/run-with-lock.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { until } from '../../support/until.ts';
 
 /** Work that ends only when the test lets it, whatever its signal says. */
@@ -71,6 +75,48 @@ test('`lead` ends with the error of its work while it leads', async () => {
   const error = new Error('failed');
   await expect(client.locks.election('e').lead('me', () => Promise.reject(error))).rejects.toBe(error);
   expect(await client.locks.list()).toEqual([]);
+});
+
+test.each(['TIMEOUT', 'UNREACHABLE', 'NO_LEADER', 'TOO_BUSY'] as const)(
+  '`lead` resigns, warns and campaigns again after its work has failed with %s',
+  async (code) => {
+    await using client = memoryStore({ time: 'virtual' });
+    const warnings = captureWarnings();
+    const tokens = new Set<number>();
+    const led = client.locks.election('e').lead('me', ({ token }) => {
+      if (tokens.add(token).size === 1) throw new StoreError(code, 'failed');
+      return 'done';
+    });
+    expect([await led, warnings]).toMatchObject(['done', [{ code: 'KVORUM_LEADER_RESIGNED' }]]);
+  },
+);
+
+const LONG_WAITS: Record<string, (client: Client) => Promise<unknown>> = {
+  'a lock': ({ locks }) => locks.mutex('e').lock({ timeoutMs: 1 }),
+  "a job's result": async (client) => {
+    const jobs = client.job(defineJob('unserved', { result: {} }));
+    return jobs.result(await jobs.send({}), { timeoutMs: 1 });
+  },
+  "a transaction's callback": (client) =>
+    client.transact(() => new Promise(() => undefined), { timeoutMs: 1 }),
+};
+
+test.each(Object.entries(LONG_WAITS))(
+  '`lead` ends if a wait for %s times out on a healthy cluster',
+  async (_, wait) => {
+    await using client = memoryStore({ time: 'virtual' });
+    await expect(client.locks.election('e').lead('me', () => wait(client))).rejects.toMatchObject({
+      code: 'TIMEOUT',
+    });
+  },
+);
+
+test("`lead` ends with any error after its caller's abort", async () => {
+  await using client = memoryStore({ time: 'virtual' });
+  const stop = new AbortController();
+  const error = new StoreError('UNREACHABLE', 'failed');
+  const work = () => Promise.reject(error).finally(() => stop.abort());
+  await expect(client.locks.election('e').lead('me', work, { signal: stop.signal })).rejects.toBe(error);
 });
 
 test.each(['ABORTED', 'CLOSED'])(

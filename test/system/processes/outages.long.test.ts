@@ -5,11 +5,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../../src/client/client.ts';
+import type { LockScope } from '../../../src/client/lock/run-with-lock.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { runAsProcess, type Running, type RunOptions, start, startNode } from '../../cli/run-cli.ts';
 import { clientOf } from '../../client/fixture.ts';
 import { KIT } from '../../service/spawn-service.ts';
 import { FaultNetwork } from '../../stress/faults/fault-network.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
@@ -52,6 +54,29 @@ function get(path: string, owner: Running): () => Promise<string> {
 async function kill(all: readonly Running[]): Promise<void> {
   for (const { process } of all) process.kill('SIGKILL');
   await Promise.all(all.map(({ ended }) => ended));
+}
+
+/** A function that repeats a fenced write, as in the guides, and the state of the loop that runs it. */
+class WritingLoop {
+  state = 'waits';
+  readonly work: (scope: LockScope) => Promise<void>;
+
+  constructor({ kv }: Client) {
+    this.work = async ({ fence, signal }) => {
+      try {
+        for (; ; await sleep(200, undefined, { signal })) {
+          await kv.put('written', '', { fence, signal });
+          this.state = 'works';
+        }
+      } finally {
+        this.state = 'waits';
+      }
+    };
+  }
+
+  follow(loop: Promise<unknown>): void {
+    void loop.catch(ignore).then(() => (this.state = 'ends'));
+  }
 }
 
 class Site {
@@ -133,18 +158,26 @@ class Site {
     return { running: [gateway, agent, plain, graced], probes };
   }
 
-  /** Starts a client with a mirror, which campaigns in an election. */
-  application(election: string): Probes {
+  /** Starts a client that campaigns once. */
+  lock(election: string): Probes {
+    let state = 'waits';
+    const lead = async (): Promise<void> => {
+      const { signal } = await this.#client('app', this.proxied).locks.election(election).campaign('me');
+      state = 'works';
+      signal.addEventListener('abort', () => (state = 'ends'));
+    };
+    lead().catch(() => (state = 'fails'));
+    return { 'Lock or leadership': () => state };
+  }
+
+  /** Starts a client with a mirror and a leader. */
+  application(name: string): Probes {
     const client = this.#client('app', this.proxied);
-    const states = { mirror: 'waits', lock: 'waits' };
+    const states = { mirror: 'waits' };
     const mirror = client.mirror('key', { decode: (entry) => entry.text() });
     void mirror.ended.then(() => (states.mirror = 'ends'));
-    const lead = async (): Promise<void> => {
-      const { signal } = await client.locks.election(election).campaign('me');
-      states.lock = 'works';
-      signal.addEventListener('abort', () => (states.lock = 'ends'));
-    };
-    lead().catch(() => (states.lock = 'fails'));
+    const leader = new WritingLoop(client);
+    leader.follow(client.locks.election(`${name} writer`).lead('me', leader.work));
     return {
       'Write or linearizable read': () =>
         outcomeOf(
@@ -155,7 +188,7 @@ class Site {
         ),
       'Stale read': () => outcomeOf(client.kv.get('key', { consistency: 'stale', timeoutMs: 10_000 })),
       Mirror: () => (states.mirror !== 'ends' && mirror.get('key') === 'value' ? 'works' : states.mirror),
-      'Lock or leadership': () => states.lock,
+      '`election.lead`': () => leader.state,
     };
   }
 
@@ -215,6 +248,7 @@ async function check(probes: Probes, column?: string, fault?: () => unknown): Pr
 }
 
 test("every cell of the manual's table of outages is true", { timeout: 600_000 }, async () => {
+  captureWarnings();
   const site = new Site(await freePorts(11));
   for (const id of IDS)
     await site.network.add({ id, address: site.proxied[id - 1]!, listen: site.direct[id - 1]! });
@@ -222,7 +256,7 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
   let nodes = site.nodes();
   await site.configure();
   let servers = site.servers();
-  let probes = { ...servers.probes, ...site.application('first') };
+  let probes = { ...servers.probes, ...site.application('first'), ...site.lock('first') };
   await check(probes);
 
   let heal: () => void = ignore;
@@ -236,7 +270,8 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
     );
   });
   heal();
-  probes = { ...probes, ...site.application('second') };
+  // A held lock does not return, but all other parts of the application must.
+  probes = { ...probes, ...site.lock('second') };
   await check(probes);
   await site.cli('backup', 'save', 'site.backup');
   expect(existsSync(`${site.cwd}/.kvorum/consul/catalog.json`)).toBe(true);
@@ -246,7 +281,7 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
   await check(probes, 'All nodes down', () => kill(nodes));
   await kill(servers.running);
   servers = site.servers();
-  probes = { ...servers.probes, ...site.application('third') };
+  probes = { ...servers.probes, ...site.application('third'), ...site.lock('third') };
   await until('the restart', async () => (await probes['Gateway, with `heartbeatGraceMs`']!()) === 'works');
   await check(probes, 'Starts during the outage');
   nodes = site.nodes();
