@@ -125,6 +125,24 @@ test("a client that names its cluster's ID notices a recovery at an endpoint tha
   expect((await client.replaced).message).toContain('belongs to another cluster, not kvorum');
 });
 
+test('`ended` reports a recovery to an idle client, and resolves to undefined after `close`', async () => {
+  const [endpoint] = (await freePorts(1)).map((port) => `127.0.0.1:${port}`) as [string];
+  await using own = new PublishedNode(endpoint, endpoint);
+  await using other = new PublishedNode(endpoint, endpoint);
+  await own.start();
+  await using idle = connect(endpoint, { backoffMaxMs: 20 });
+  await using closed = connect(endpoint);
+  for (const client of [idle, closed]) await client.kv.put('owner', 'own');
+  await own.stop();
+  await closed.close();
+  await other.recoverFrom(own);
+  await other.start();
+  const error = await idle.ended;
+  await idle.close();
+  expect(error).toMatchObject({ code: 'CLUSTER_MISMATCH' });
+  expect([await idle.ended, await closed.ended]).toEqual([error, undefined]);
+});
+
 test('a client follows a wipe at its configured endpoint', async () => {
   await using pair = await startPair('namesake');
   await using observed = observe(pair.own.endpoint);

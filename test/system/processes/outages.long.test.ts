@@ -24,6 +24,8 @@ const [HEAD = [], ...ROWS] = readFileSync(
   .split('\n')
   .filter((line) => line.startsWith('| '))
   .map((line) => line.slice(2, -2).split(' | '));
+/** The rows that show something other than `works` on a healthy cluster. */
+const HEALTHY: Readonly<Record<string, string>> = { 'Client, by `client.ended`': 'stays' };
 const ROLES = {
   root: ['admin'],
   app: ['service', 'keys'],
@@ -173,12 +175,16 @@ class Site {
   /** Starts a client with a mirror and a leader. */
   application(name: string): Probes {
     const client = this.#client('app', this.proxied);
-    const states = { mirror: 'waits' };
+    const states = { client: 'stays', mirror: 'waits' };
+    void client.ended.then(
+      (error) => (states.client = error?.code === 'CLUSTER_MISMATCH' ? 'ends' : 'closes'),
+    );
     const mirror = client.mirror('key', { decode: (entry) => entry.text() });
     void mirror.ended.then(() => (states.mirror = 'ends'));
     const leader = new WritingLoop(client);
     leader.follow(client.locks.election(`${name} writer`).lead('me', leader.work));
     return {
+      'Client, by `client.ended`': () => states.client,
       'Write or linearizable read': () =>
         outcomeOf(
           Promise.any([
@@ -219,11 +225,11 @@ class Site {
   }
 }
 
-/** Waits until each row shows its cell of a column, or `works` without one. With a fault, what works must never fail meanwhile. */
+/** Waits until each row shows its cell of a column, or its healthy state without one. With a fault, what works must never fail meanwhile. */
 async function check(probes: Probes, column?: string, fault?: () => unknown): Promise<void> {
   const cells = ROWS.map((row) => ({
     part: row[0]!,
-    wanted: column === undefined ? 'works' : /\w+/.exec(row[HEAD.indexOf(column)]!)![0],
+    wanted: column === undefined ? (HEALTHY[row[0]!] ?? 'works') : /\w+/.exec(row[HEAD.indexOf(column)]!)![0],
   }));
   const failures = new Set<string>();
   const over = new AbortController();
