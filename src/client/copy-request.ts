@@ -6,12 +6,12 @@ import { hasDisplayJson } from '../lib/codec/display-json.ts';
 const DEPTH_MAX = 200;
 
 /**
- * Returns a deep copy of a caller's command or query. It is encoded later, and again for each retry, while the caller may
+ * Returns a deep copy of a caller's command, query or key. It is read later, and again for each retry, while the caller may
  * already reuse its objects and buffers. Parts that are not plain, circular or too deep stay as they are, for the encoder
  * or the node to reject.
  */
 export function copyRequest<Request>(request: Request): Request {
-  return copyPart(request, 0, new Map()) as Request;
+  return isObject(request) ? (copyPart(request, 0, new Map()) as Request) : request;
 }
 
 function copyPart(part: unknown, depth: number, copies: Map<object, unknown>): unknown {

@@ -8,6 +8,7 @@ import { warnOnce } from '../../lib/process/warn-once.ts';
 import { bytesText, toBinary, type Bytes } from '../bytes.ts';
 import { READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import { nextEvent } from '../next-event.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
@@ -70,6 +71,7 @@ export class Election {
   async lead<Result>(value: Bytes, work: LockedWork<Result>, options: LockOptions = {}): Promise<Result> {
     checkWork(work, "election.lead('10.0.0.7:80', async ({ fence, signal }) => …)");
     options = readOptions(arguments, { call: 'lead()', at: 2, known: LOCK_OPTIONS });
+    value = copyRequest(value);
     using stop = new AbortScope(options.signal);
     const unlisten = this.#channel.onClose(() => stop[Symbol.dispose]());
     const backoff = new Backoff(BACKOFF_MIN_MS, BACKOFF_MAX_MS);

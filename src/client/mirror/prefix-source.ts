@@ -2,6 +2,7 @@ import type { KvDeleteEvent, KvPutEvent } from '../../core/machine/store/keys/kv
 import { binaryText, type Bytes, toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { sameEvent } from '../collection/live/merged-writes.ts';
+import { copyRequest } from '../copy-request.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import type { KvClient } from '../kv/kv-client.ts';
 import { watchTarget } from '../machine-client.ts';
@@ -14,6 +15,7 @@ export function prefixSource<Value>(
   prefix: Bytes,
   decode: (entry: KeyValue) => Value | undefined,
 ): MirrorSource<Value> {
+  prefix = copyRequest(prefix);
   const target = { ...watchTarget('kv', { prefix }), progress: true };
   return {
     name: JSON.stringify(binaryText(target.key)),

@@ -11,6 +11,7 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
 import { binaryText, type Bytes, fromBinary, toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { copyRequest } from '../copy-request.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import type { KvClient } from '../kv/kv-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
@@ -64,6 +65,7 @@ export async function readKeySnapshot(
   keys: KeyOrPrefix,
   options: ReadOptions & { readonly revision?: Revision },
 ): Promise<KeySnapshot> {
+  keys = copyRequest(keys);
   const entries = new Map<string, KeyValue>();
   if (isOneKey(keys)) {
     const { entry, revision } = await kv.read(keys, options);

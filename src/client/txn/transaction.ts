@@ -37,6 +37,7 @@ import { CollectionChannel } from '../collection/collection-channel.ts';
 import { refusalWithKey } from '../collection/collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from '../collection/define-collection.ts';
 import { TransactionCollection } from '../collection/transaction-collection.ts';
+import { copyRequest } from '../copy-request.ts';
 import { PUT_FIELDS } from '../kv/key-options.ts';
 import { deleteCommand } from '../kv/key-requests.ts';
 import type { KeyRange, PutOptions, RangeOptions } from '../kv/key-types.ts';
@@ -193,7 +194,7 @@ export class Transaction {
   /** Sets a key when the transaction commits. */
   put(key: Bytes, value: Bytes, options: Omit<PutOptions, keyof CallOptions | 'previous'> = {}): void {
     options = readOptions(arguments, { call: 'put()', at: 2, known: PUT_FIELDS });
-    this.#write(key, op.put(key, value, options).request, value);
+    this.#write(key, op.put(key, value, options).request, copyRequest(value));
   }
 
   /** Deletes a key when the transaction commits. With `fence`, the transaction fails with LOCK_GONE unless that lock is held. */
