@@ -25,7 +25,10 @@ const [HEAD = [], ...ROWS] = readFileSync(
   .filter((line) => line.startsWith('| '))
   .map((line) => line.slice(2, -2).split(' | '));
 /** The rows that show something other than `works` on a healthy cluster. */
-const HEALTHY: Readonly<Record<string, string>> = { 'Client, by `client.ended`': 'stays' };
+const HEALTHY: Readonly<Record<string, string>> = {
+  'Client, by `client.ended`': 'stays',
+  'Drained instance': 'stays',
+};
 const ROLES = {
   root: ['admin'],
   app: ['service', 'keys'],
@@ -160,6 +163,22 @@ class Site {
     return { running: [gateway, agent, plain, graced], probes };
   }
 
+  /** Registers an instance that expires soon without heartbeats, and lets an operator drain it. */
+  async drainedInstance(): Promise<Probes> {
+    const instance = { service: 'drained', id: 'one', address: '127.0.0.1', port: 1 };
+    await this.#client('app', this.proxied).registry.register({
+      ...instance,
+      ttlMs: 6_000,
+      deregisterAfterMs: 1_000,
+    });
+    await this.cli('service', 'drain', 'drained', 'one', '--yes');
+    const mirror = this.#client('root', this.direct).registry.mirror('drained');
+    let hasEnded = false;
+    void mirror.ended.then(() => (hasEnded = true));
+    const states = { draining: 'stays', passing: 'serves', critical: 'fails', missing: 'expires' };
+    return { 'Drained instance': () => (hasEnded ? 'ends' : states[mirror.get('one')?.status ?? 'missing']) };
+  }
+
   /** Starts a client that campaigns once. */
   lock(election: string): Probes {
     let state = 'waits';
@@ -262,7 +281,8 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
   let nodes = site.nodes();
   await site.configure();
   let servers = site.servers();
-  let probes = { ...servers.probes, ...site.application('first'), ...site.lock('first') };
+  const drained = await site.drainedInstance();
+  let probes = { ...servers.probes, ...drained, ...site.application('first'), ...site.lock('first') };
   await check(probes);
 
   let heal: () => void = ignore;
@@ -287,7 +307,7 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
   await check(probes, 'All nodes down', () => kill(nodes));
   await kill(servers.running);
   servers = site.servers();
-  probes = { ...servers.probes, ...site.application('third'), ...site.lock('third') };
+  probes = { ...servers.probes, ...drained, ...site.application('third'), ...site.lock('third') };
   await until('the restart', async () => (await probes['Gateway, with `heartbeatGraceMs`']!()) === 'works');
   await check(probes, 'Starts during the outage');
   nodes = site.nodes();

@@ -47,6 +47,12 @@ export function deleteRangeMax({ clusterVersion }: Version): number {
 /** Maximum number of instances in the service registry. */
 export const REGISTRY_INSTANCES_MAX = 50_000;
 
+/** Time in ms for which the registry remembers the drain of an instance whose registration has expired. */
+export const REMEMBERED_DRAIN_MS = 86_400_000;
+
+/** Maximum number of such drains. A further one replaces the oldest. */
+export const REMEMBERED_DRAINS_MAX = 10_000;
+
 /** Maximum number of characters of a state machine's failure message that an outcome retains. */
 export const FAILURE_MESSAGE_MAX = 256;
 

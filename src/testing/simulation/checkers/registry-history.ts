@@ -14,6 +14,8 @@ import { claimResult } from './claim-result.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';
 
 const NAME = 'registry model';
+/** The cluster version from which the registry remembers drains. */
+const DRAINS_VERSION = 24;
 
 interface Instance {
   /** The command that registered the instance with its current description. */
@@ -27,25 +29,30 @@ interface Instance {
   readonly registration: number;
 }
 
-type Model = Map<string, Instance>;
+interface Model {
+  readonly instances: Map<string, Instance>;
+  /** The drained instances that have expired. A run is too short for the registry to forget one. */
+  readonly drains: Map<string, Instance>;
+}
 
 /**
  * Checks the service registry against an independent model:
  * - An instance without heartbeats becomes critical when its TTL has passed in log time, and is removed some time
  *   later. Neither happens early.
- * - A draining instance stays draining until it reports another status or registers again.
+ * - A draining instance stays draining until it reports another status or registers again. If it expires, a heartbeat
+ *   of the same registration restores it.
  * - A command that refers to one registration has no effect on a later registration.
  * - Watchers are not notified of a registration that is identical to the previous one.
  *
  * @throws Violation
  */
 export function checkRegistryHistory(calls: readonly CallRecord[], reference: CommittedHistory): void {
-  const model: Model = new Map();
+  const model: Model = { instances: new Map(), drains: new Map() };
   const reads = new CompletedQueries<RegistryQuery, RegistryQueryResult>(calls, 'registry');
   for (const entry of reference.entries.values()) {
-    const { index, logged, outcome, effective } = entry;
+    const { index, logged, outcome, effective, clusterVersion = Infinity } = entry;
     for (const read of reads.before(index)) check(model, read);
-    expire(model, logged.timeMs);
+    expire(model, logged.timeMs, clusterVersion);
     if (logged.machine !== 'registry' || !effective || outcome.kind !== 'applied') continue;
     const command = logged.body as RegistryCommand;
     if (isUnchangedRegistration(model, command)) checkNoEvent(command, index, reference.eventsOf(index));
@@ -59,7 +66,7 @@ export function checkRegistryHistory(calls: readonly CallRecord[], reference: Co
 
 /** Whether the command re-registers an instance with an identical description. */
 function isUnchangedRegistration(model: Model, command: RegistryCommand): boolean {
-  return command.kind === 'register' && deepEqual(model.get(keyOf(command))?.description, command);
+  return command.kind === 'register' && deepEqual(model.instances.get(keyOf(command))?.description, command);
 }
 
 function checkNoEvent(command: RegistryCommand, index: number, events: readonly StoreEvent[]): void {
@@ -72,11 +79,12 @@ function keyOf({ service, id }: RegistryCommand): string {
   return `${service}/${id}`;
 }
 
-function expire(model: Model, timeMs: number): void {
-  for (const [key, instance] of model) {
+function expire({ instances, drains }: Model, timeMs: number, clusterVersion: number): void {
+  for (const [key, instance] of instances) {
     if (instance.deadlineMs > timeMs) continue;
-    if (instance.critical) model.delete(key);
-    else model.set(key, { ...instance, critical: true, deadlineMs: timeMs + instance.deregisterAfterMs });
+    if (instance.critical && instance.draining && clusterVersion >= DRAINS_VERSION) drains.set(key, instance);
+    if (instance.critical) instances.delete(key);
+    else instances.set(key, { ...instance, critical: true, deadlineMs: timeMs + instance.deregisterAfterMs });
   }
 }
 
@@ -85,14 +93,20 @@ function expire(model: Model, timeMs: number): void {
  *
  * @param number - the id to assign to a new registration
  */
-function apply(model: Model, command: RegistryCommand, timeMs: number, number: number): string {
+function apply(
+  { instances, drains }: Model,
+  command: RegistryCommand,
+  timeMs: number,
+  number: number,
+): string {
   const key = keyOf(command);
-  const before = model.get(key);
+  let before = instances.get(key);
   if (command.kind === 'register') {
+    drains.delete(key);
     const { ttlMs, deregisterAfterMs } = command;
     const deadlineMs = timeMs + ttlMs;
     const description = command;
-    model.set(key, {
+    instances.set(key, {
       description,
       ttlMs,
       deregisterAfterMs,
@@ -103,19 +117,26 @@ function apply(model: Model, command: RegistryCommand, timeMs: number, number: n
     });
     return `registered ${before !== undefined} ${number}`;
   }
+  const isUndo = command.kind === 'heartbeat' && command.status === 'passing' && !('registration' in command);
+  if (isUndo && drains.delete(key)) return 'unknown-instance true';
+  const drained = drains.get(key);
+  if (drained !== undefined && drained.registration === command.registration) {
+    drains.delete(key);
+    if (command.kind === 'heartbeat') before = drained;
+  }
   if (before === undefined) return 'unknown-instance';
   const { registration = before.registration } = command;
   if (registration !== before.registration)
     return registration < before.registration ? 'replaced' : 'unknown-instance';
   if (command.kind === 'deregister') {
-    model.delete(key);
+    instances.delete(key);
     return 'deregistered';
   }
   const { status } = command;
   const critical = status === 'critical';
   const draining = critical || status === undefined ? before.draining : status === 'draining';
   const lastsMs = critical ? Math.max(before.ttlMs, before.deregisterAfterMs) : before.ttlMs;
-  model.set(key, { ...before, critical, draining, deadlineMs: timeMs + lastsMs });
+  instances.set(key, { ...before, critical, draining, deadlineMs: timeMs + lastsMs });
   return `alive ${before.critical && !critical}`;
 }
 
@@ -129,7 +150,7 @@ function check(
   { index, query, result }: CompletedQuery<RegistryQuery, RegistryQueryResult>,
 ): void {
   if (query.kind !== 'lookup' || result.kind !== 'lookup') return;
-  const expected = [...model]
+  const expected = [...model.instances]
     .filter(([key]) => key.startsWith(`${query.service}/`))
     .filter(
       ([, { critical, draining, description }]) =>

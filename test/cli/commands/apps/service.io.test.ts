@@ -178,3 +178,28 @@ test('a replaced process leaves its id to a successor that drains', async () => 
   }
   expect(taken).toEqual([true, true, false]);
 });
+
+test('a drain outlasts an expired registration, until `drain --undo` ends it', async () => {
+  const { cluster, client } = await setUp(1);
+  const { registry } = client;
+  const { endpoints } = cluster;
+  const instance = { service: 'api', id: 'one', address: '127.0.0.1', port: 80, ttlMs: 3_600_000 };
+  const registration = await registry.register(instance);
+  const statusAfterExpiry = async (meanwhile?: () => Promise<unknown>) => {
+    await run(['service', 'drain', 'api', 'one', '--yes'], { endpoints });
+    await until('the expiry', async () => {
+      cluster.timeMs += instance.ttlMs;
+      await client.kv.put('time', '');
+      return (await registry.lookup('api')).length === 0;
+    });
+    await meanwhile?.();
+    await registration.sendHeartbeat();
+    return (await registry.lookup('api'))[0]?.status;
+  };
+  expect(await statusAfterExpiry()).toBe('draining');
+  const undo = async () =>
+    expect(await run(['service', 'drain', 'api', 'one', '--undo'], { endpoints })).toMatchObject({
+      status: 0,
+    });
+  expect(await statusAfterExpiry(undo)).toBe('passing');
+});

@@ -3,6 +3,8 @@
  * - `i/<service>/<id>`: an instance.
  * - `d/<deadline>/<service>/<id>`: index by deadline, the time at which the instance becomes critical or is removed.
  * - `n`: the number of instances.
+ *
+ * `remembered-drains.ts` has the other records.
  */
 
 import { assert } from '../../../../lib/base/assert.ts';

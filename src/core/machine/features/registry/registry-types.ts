@@ -107,8 +107,11 @@ export type RegistryResult =
   | { readonly kind: 'deregistered' }
   /** `recovered` says whether the instance was critical, and no longer is. */
   | { readonly kind: 'alive'; readonly recovered: boolean }
-  /** The instance was never registered, or it was removed. Register it again. */
-  | { readonly kind: 'unknown-instance' }
+  /**
+   * The instance was never registered, or it was removed. Register it again. `hasEndedDrain` says that the command has
+   * ended the drain that the registry remembered of it.
+   */
+  | { readonly kind: 'unknown-instance'; readonly hasEndedDrain?: true }
   /** The command's `registration` is outdated: a later registration has replaced it. Do not register again. */
   | { readonly kind: 'replaced' }
   | { readonly kind: 'refused'; readonly reason: 'too-many-instances' };

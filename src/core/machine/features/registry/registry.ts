@@ -1,6 +1,6 @@
 import { present, unreachable } from '../../../../lib/base/assert.ts';
 import { isInGrace } from '../../../../lib/base/heartbeat-grace.ts';
-import type { Records } from '../../../records/records.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax, REGISTRY_INSTANCES_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
@@ -24,6 +24,7 @@ import type {
   RegistryResult,
   ServiceInstance,
 } from './registry-types.ts';
+import { DRAIN_DEADLINES, forgetDrain, getRememberedDrain, rememberDrain } from './remembered-drains.ts';
 
 /**
  * The state machine `registry`: service discovery, which tracks where the instances of each service run. Instances
@@ -35,12 +36,15 @@ import type {
  *
  * If two processes register the same id, the last registration wins. The earlier process sends its own registration
  * number with its heartbeats and its deregistration, so it neither renews nor removes the newer registration.
+ *
+ * A drain outlasts an expired registration: the registry remembers the instance, and a heartbeat with its registration
+ * number restores it. So the process need not know of the drain, and a new process, which registers, starts without it.
  */
 export const registry: MachineOf<typeof REGISTRY_REQUESTS> = defineBuiltInMachine(REGISTRY_REQUESTS, {
   apply: applyRegistry,
   query: queryRegistry,
   expire,
-  nextDeadlineMs: (records) => INSTANCE_DEADLINES.firstMs(records),
+  nextDeadlineMs,
   mayGrow: ({ kind }) => kind === 'register',
   usesReserve: () => true,
 });
@@ -48,7 +52,7 @@ export const registry: MachineOf<typeof REGISTRY_REQUESTS> = defineBuiltInMachin
 function applyRegistry(records: Records, command: RegistryCommand, at: At): Applied<RegistryResult> {
   if (command.kind === 'register') return register(records, command, at);
   const record = getInstance(records, instanceKey(command));
-  if (record === undefined) return { result: { kind: 'unknown-instance' }, events: [] };
+  if (record === undefined) return applyToRemoved(records, command, at);
   const { registration: last = 0 } = record;
   const { registration = last } = command;
   if (registration < last) return { result: { kind: 'replaced' }, events: [] };
@@ -64,6 +68,31 @@ function applyRegistry(records: Records, command: RegistryCommand, at: At): Appl
   }
 }
 
+/** Applies a command about an instance that is not registered, but whose drain may be remembered. */
+function applyToRemoved(
+  records: Records,
+  command: Exclude<RegistryCommand, RegisterCommand>,
+  at: At,
+): Applied<RegistryResult> {
+  const unknown = { result: { kind: 'unknown-instance' }, events: [] } as const;
+  const key = instanceKey(command);
+  const record = getRememberedDrain(records, key);
+  if (record === undefined) return unknown;
+  if (command.registration === undefined) {
+    if (command.kind !== 'heartbeat' || command.status !== 'passing') return unknown;
+    forgetDrain(records, key);
+    return { result: { kind: 'unknown-instance', hasEndedDrain: true }, events: [] };
+  }
+  if (command.registration !== record.registration) return unknown;
+  forgetDrain(records, key);
+  if (command.kind === 'deregister') return unknown;
+  // The instance returns even to a full registry, since a refusal would make its process register without the drain.
+  const instance = { ...record.instance, registerRevision: at.revision, modRevision: at.revision };
+  const { result } = heartbeat(records, { ...record, instance }, command, at);
+  const restored = present(getInstance(records, key), 'a heartbeat stores its instance');
+  return { result, events: [event('register', restored.instance)] };
+}
+
 function register(records: Records, command: RegisterCommand, at: At): Applied<RegistryResult> {
   const { kind: _, ...description } = command;
   const before = getInstance(records, instanceKey(command));
@@ -71,6 +100,7 @@ function register(records: Records, command: RegisterCommand, at: At): Applied<R
   if (!replaced && countInstances(records) >= REGISTRY_INSTANCES_MAX) {
     return { result: { kind: 'refused', reason: 'too-many-instances' }, events: [] };
   }
+  forgetDrain(records, instanceKey(command));
   const number = at.clusterVersion >= SINCE.registrationNumbers ? { registration: at.index } : {};
   const isCritical = command.checks?.some((check) => check.status === 'critical') === true;
   const status = isCritical ? 'critical' : 'passing';
@@ -157,8 +187,17 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
     const record = present(getInstance(records, key), 'a deadline belongs to an instance');
     const critical = record.instance.status === 'critical';
     events.push(critical ? deregister(records, record, 'expired') : becomeCritical(records, record, at));
+    if (critical && record.isDraining === true && at.clusterVersion >= SINCE.rememberedDrains)
+      rememberDrain(records, record, at.timeMs);
   }
+  for (const key of DRAIN_DEADLINES.due(records, at.timeMs, recordsMax)) forgetDrain(records, key);
   return events;
+}
+
+function nextDeadlineMs(records: ReadRecords): number | undefined {
+  const instanceMs = INSTANCE_DEADLINES.firstMs(records);
+  const drainMs = DRAIN_DEADLINES.firstMs(records);
+  return drainMs === undefined ? instanceMs : Math.min(instanceMs ?? Infinity, drainMs);
 }
 
 /**
