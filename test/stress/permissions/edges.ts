@@ -41,10 +41,14 @@ export const KEYS: readonly string[] = [
 /** Names of services and collections, whose events have keys such as `web/1`. */
 export const SERVICES: readonly string[] = ['a', 'api', 'api-2', 'api.v2', 'b'];
 
+/** Prefixes of locks that have the shards 0 and 1. */
+export const SHARD_PREFIXES: readonly string[] = ['a', 'a/'];
+
 const BASE: readonly string[] = [
   '',
   ...KEYS,
   ...SERVICES,
+  ...SHARD_PREFIXES.flatMap((prefix) => [`${prefix}0`, `${prefix}1`]),
   ...CLUSTER_PARTS,
   ...SHOP_PARTS,
   'settings',

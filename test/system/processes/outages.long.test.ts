@@ -191,7 +191,7 @@ class Site {
     return { 'Lock or leadership': () => state };
   }
 
-  /** Starts a client with a mirror and a leader. */
+  /** Starts a client with a mirror, a leader and a member of shards. */
   application(name: string): Probes {
     const client = this.#client('app', this.proxied);
     const states = { client: 'stays', mirror: 'waits' };
@@ -202,6 +202,8 @@ class Site {
     void mirror.ended.then(() => (states.mirror = 'ends'));
     const leader = new WritingLoop(client);
     leader.follow(client.locks.election(`${name} writer`).lead('me', leader.work));
+    const owner = new WritingLoop(client);
+    owner.follow(client.locks.shards(name, 1).run(owner.work, { signals: false }));
     return {
       'Client, by `client.ended`': () => states.client,
       'Write or linearizable read': () =>
@@ -214,6 +216,7 @@ class Site {
       'Stale read': () => outcomeOf(client.kv.get('key', { consistency: 'stale', timeoutMs: 10_000 })),
       Mirror: () => (states.mirror !== 'ends' && mirror.get('key') === 'value' ? 'works' : states.mirror),
       '`election.lead`': () => leader.state,
+      Shard: () => owner.state,
     };
   }
 

@@ -1,5 +1,11 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../../src/client/lock/locks-client.ts';
+import {
+  findUnownedShards,
+  formatShards,
+  type UnownedShards,
+} from '../../../../src/client/lock/shards/find-unowned-shards.ts';
+import { ShardGroup } from '../../../../src/client/lock/shards/shard-group.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -34,9 +40,11 @@ function addLockListCommand(parent: Command): void {
   ]).alias('ls');
   addLimitFlag(command);
   onCluster(command, async ({ client, call }, { json, limit }: DataFlags & LimitFlag) => {
-    const locks = (await client.locks.list(call)).slice(0, limit);
-    if (json === true) printJson({ locks });
-    else printLocks(locks);
+    const held = await client.locks.list(call);
+    const locks = held.slice(0, limit);
+    const unownedShards = (await findUnownedShards(client.kv, held, call)).slice(0, limit);
+    if (json === true) printJson({ locks, ...(unownedShards.length > 0 && { unownedShards }) });
+    else printLocks(locks, unownedShards);
   });
 }
 
@@ -90,7 +98,7 @@ function notHeld(name: string): Error {
   return notFound(`no process holds the lock ${JSON.stringify(name)}`);
 }
 
-function printLocks(locks: readonly ListedLock[]): void {
+function printLocks(locks: readonly ListedLock[], unowned: readonly UnownedShards[] = []): void {
   const rows = locks.flatMap(({ name, holders, waiting }) =>
     holders.map(({ host, program, since, token }) => [
       name,
@@ -101,5 +109,7 @@ function printLocks(locks: readonly ListedLock[]): void {
       String(waiting),
     ]),
   );
+  for (const { name, shards } of unowned)
+    rows.push([`${new ShardGroup(name, 0).prefix}{${formatShards(shards)}}`, '', '(no owner)', '', '', '']);
   printTable(['LOCK', 'HOST', 'PROGRAM', 'SINCE', 'TOKEN', 'WAITING'], rows);
 }

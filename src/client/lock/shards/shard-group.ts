@@ -8,6 +8,7 @@
  * Only the locks decide who owns a shard. So an outdated assignment may delay a move, but never gives a shard two owners.
  */
 
+import { SHARDS_MAX } from '../../../core/machine/store/lock/lock-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -15,6 +16,8 @@ import type { Shares } from './assign-shards.ts';
 
 /** Version of this layout and of the hash in `Shards.of`. Processes that disagree on either must not share a name. */
 const VERSION = 1;
+/** The prefix of all groups. */
+export const SHARDS_PREFIX = 'shards/';
 const LOCK_NAME = /^shards\/([^/]+)\/(0|[1-9]\d*)$/;
 
 /** Names the keys and locks of one group of shards, and converts its assignment. */
@@ -29,7 +32,7 @@ export class ShardGroup {
     this.name = name;
     this.count = count;
     // Without slashes, no group's prefix is below that of another.
-    this.prefix = `shards/${name.replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
+    this.prefix = `${SHARDS_PREFIX}${name.replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
     this.assignmentKey = `${this.prefix}assignment`;
     this.membersPrefix = `${this.prefix}members/`;
   }
@@ -79,7 +82,8 @@ export function readAssignment(
       count: number;
       shares: [string, number[]][];
     };
-    return version === VERSION ? { count, shares: new Map(shares) } : undefined;
+    const isValid = version === VERSION && Number.isInteger(count) && count <= SHARDS_MAX;
+    return isValid ? { count, shares: new Map(shares) } : undefined;
   } catch {
     return undefined;
   }

@@ -196,7 +196,7 @@ export class ShardMember implements AsyncDisposable {
     }
   }
 
-  /** A full store or quota may last, and a member waits for its end. */
+  /** A full quota or a used-up reserve may last, and a member waits for its end. */
   readonly #warnIfFull = (error: unknown): never => {
     if (error instanceof StoreError && error.code === 'NO_SPACE')
       warnOnce(`the shards ${JSON.stringify(this.#duty.group.name)} cannot be assigned: ${error.message}`, {

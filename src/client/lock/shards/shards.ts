@@ -1,9 +1,5 @@
 import { hash, randomBytes } from 'node:crypto';
-import {
-  LOCK_OWNER_LENGTH_MAX,
-  LOCK_REQUESTS,
-  SHARDS_MAX,
-} from '../../../core/machine/store/lock/lock-requests.ts';
+import { LOCK_OWNER_LENGTH_MAX, SHARDS_MAX } from '../../../core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
@@ -14,9 +10,8 @@ import { onAbort, untilAborted } from '../../../lib/process/on-abort.ts';
 import { prepareSignals, stopOnSignals } from '../../../lib/process/stop-signals.ts';
 import { warnOnce } from '../../../lib/process/warn-once.ts';
 import { bindListener } from '../../bind-context.ts';
-import { type Bytes, toBinary } from '../../bytes.ts';
+import type { Bytes } from '../../bytes.ts';
 import { READ_OPTIONS } from '../../calls/option-rules.ts';
-import { builtInMachineClient, expectKind } from '../../machine-client.ts';
 import { callListener } from '../../mirror/call-listener.ts';
 import type { ReadOptions } from '../../options.ts';
 import { nameProgram } from '../../program-name.ts';
@@ -24,6 +19,7 @@ import { LOCK_TTL_MS } from '../lock-acquirer.ts';
 import { checkWork } from '../run-with-lock.ts';
 import { DrainFollower, type RegisteredInstance } from './drain-follower.ts';
 import type { ShardDuty, ShardScope } from './owned-shards.ts';
+import { readShardLocks } from './read-shard-locks.ts';
 import { ShardGroup } from './shard-group.ts';
 import { type ShardHost, ShardMember } from './shard-member.ts';
 
@@ -153,26 +149,20 @@ export class Shards {
   }
 
   /**
-   * Lists the shards that have an owner, in order. Each shard is read on its own.
+   * Lists the shards that have an owner, in order. The list is no snapshot of one revision.
    *
    * @throws StoreError CONFIG_INVALID if the name has another count
    */
   async owners(options: ReadOptions = {}): Promise<readonly ShardOwner[]> {
     options = readOptions(arguments, { call: 'owners()', at: 0, known: READ_OPTIONS });
-    const locks = builtInMachineClient(this.#host.channel, LOCK_REQUESTS);
-    const holderOf = async (shard: number) => {
-      const query = { kind: 'read', name: toBinary(this.#group.lockName(shard)) } as const;
-      return expectKind((await locks.query(query, options)).result, 'read').lock?.holders[0];
-    };
     const [entry, holders] = await Promise.all([
       this.#host.kv.get(this.#group.assignmentKey, options),
-      Promise.all(Array.from({ length: this.count }, (_, shard) => holderOf(shard))),
+      readShardLocks(this.#host.channel, this.#group, options),
     ]);
     const assigned = new Map<number, string>();
     for (const [id, shards] of entry === undefined ? [] : this.#group.decode(entry))
       for (const shard of shards) assigned.set(shard, id);
-    return holders.flatMap((holder, shard) => {
-      if (holder === undefined) return [];
+    return Array.from(holders, ([shard, holder]) => {
       const { process: id, host, token, sinceWallMs } = holder;
       const movingTo = assigned.get(shard) === id ? undefined : assigned.get(shard);
       return { shard, id, host, token, since: new Date(sinceWallMs), movingTo };

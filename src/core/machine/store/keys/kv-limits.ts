@@ -36,3 +36,7 @@ export const IDEMPOTENCY_USAGE = 'kvorum-idempotency';
 export function expiringKeyBytes(key: string, value: Uint8Array): number {
   return KEY_OVERHEAD_BYTES + 2 * key.length + value.length;
 }
+/** Maximum size in bytes of an assignment of shards that a full store accepts from its reserve. */
+export const SHARD_ASSIGNMENT_BYTES_MAX: number = 256 * 1_024;
+/** Maximum size in bytes of the value of a shard member's key that a full store accepts from its reserve. */
+export const SHARD_MEMBER_BYTES_MAX = 1_024;

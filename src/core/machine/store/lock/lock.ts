@@ -33,6 +33,7 @@ import {
   LOCKS,
   type LockSummary,
   WAITERS_MAX,
+  shardLockNames,
 } from './lock-requests.ts';
 import { grantOrEnqueue, hasHolderCapacity, releaseRequest } from './lock-wait-queue.ts';
 
@@ -110,13 +111,16 @@ function refusal(
 function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult | Steps<LockQueryResult> {
   switch (query.kind) {
     case 'read': {
-      const state = getLock(records, query.name);
-      return state.holders === 0
-        ? { kind: 'read' }
-        : { kind: 'read', lock: summary(records, query.name, state) };
+      const lock = heldSummary(records, query.name);
+      return lock === undefined ? { kind: 'read' } : { kind: 'read', lock };
     }
     case 'list':
-      return listLocks(records, query);
+      return listLocks(summariesAfter(records, query.after), query.limit);
+    case 'shards':
+      return listLocks(
+        Iterator.from(shardLockNames(query)).map((name) => heldSummary(records, name)),
+        query.count,
+      );
     case 'requests': {
       const requests = Array.from(attachedTo(records, query.lease), ({ name, token }) => ({
         name,
@@ -130,16 +134,18 @@ function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult | St
   }
 }
 
-function* listLocks(
-  records: ReadRecords,
-  { after, limit }: Extract<LockQuery, { kind: 'list' }>,
-): Steps<LockQueryResult> {
-  const { items, more } = yield* page(summariesAfter(records, after), limit);
+function* listLocks(candidates: Iterable<LockSummary | undefined>, limit: number): Steps<LockQueryResult> {
+  const { items, more } = yield* page(candidates, limit);
   return { kind: 'list', locks: items, more };
 }
 
 function* summariesAfter(records: ReadRecords, after: string): Generator<LockSummary> {
   for (const [name, state] of locksAfter(records, after, Infinity)) yield summary(records, name, state);
+}
+
+function heldSummary(records: ReadRecords, name: string): LockSummary | undefined {
+  const state = getLock(records, name);
+  return state.holders === 0 ? undefined : summary(records, name, state);
 }
 
 function summary(records: ReadRecords, name: string, { holders: held, waiters }: LockState): LockSummary {
