@@ -24,7 +24,7 @@ const DISTANT_IN_FLIGHT = 256;
 const PEER_PENDING_MAX = 4_096;
 /** Multiplier for the duration of each load. */
 const LONG_LOADS = 3;
-/** Minimum duration of an overload: four timeouts of a put, since load shedding begins only after the first. */
+/** Minimum duration of an overload: four timeouts of a put, since load shedding begins only near the end of the first. */
 const OVERLOAD_MS_MIN = 20_000;
 const MEMORY_SAMPLE_MS = 200;
 const RATED_FACTORS = [2, 5] as const;

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { Admission } from '../../../src/client/calls/admission.ts';
-import { newCall } from '../../../src/client/calls/call.ts';
+import { type Call, newCall } from '../../../src/client/calls/call.ts';
 import { clientSettings } from '../../../src/client/options.ts';
+import { QUEUES } from '../../../src/core/machine/features/queue/queue-requests.ts';
 import { Queue } from '../../../src/lib/base/queue.ts';
 
 const BUSY = { hasLeader: true, isIdle: false };
@@ -25,4 +26,21 @@ test('refusals by the default of queueBytesMax do not keep it in force', () => {
   expect(refusedMs).toEqual([6_000, 9_000]);
   // A lasting overload is shed again without another timeout.
   expect(admission.refuseByWait(putAt(10_000), new Queue(), 13_000)).toBeDefined();
+});
+
+test('a call that is too late for a reply is refused, unless it is a retry, a renewal, or has waited for a leader', () => {
+  const isRefused = (call: Call, { leaderMs = 0, nowMs = 4_950 } = {}) => {
+    const admission = new Admission(clientSettings({ endpoints: '127.0.0.1:1' }));
+    admission.update(BUSY, leaderMs);
+    admission.onReply(putAt(nowMs - 100), nowMs);
+    return admission.refuseByWait(call, new Queue(), nowMs)?.code === 'TOO_BUSY';
+  };
+  const renewal = { ...putAt(0), machine: QUEUES, body: { kind: 'extend' } };
+  expect([isRefused(putAt(0)), isRefused(putAt(0), { leaderMs: 50 })]).toEqual([true, true]);
+  expect([
+    isRefused(putAt(0), { nowMs: 4_850 }),
+    isRefused({ ...putAt(0), request: 1 }),
+    isRefused(renewal),
+    isRefused(putAt(0), { leaderMs: 4_000 }),
+  ]).toEqual([false, false, false, false]);
 });

@@ -23,24 +23,29 @@ const longestMs = (outcomes: readonly Outcome[]) =>
 
 const refusals = (outcomes: readonly Outcome[]) => outcomes.filter(({ code }) => code === 'TOO_BUSY').length;
 
-test('a burst may use its whole timeout, and a longer one has at most a window of unknown outcomes', async () => {
+test('a burst may use its whole timeout, and a longer one has no unknown outcome', async () => {
   const burst = { shape: 'burst', count: 600 } as const;
   const { durationMs } = await run([burst]);
   expect(failures((await run([{ ...burst, timeoutMs: durationMs / 0.97 }])).first)).toEqual([]);
   const { first } = await run([{ ...burst, timeoutMs: durationMs / 2 }]);
   expect(failures(first).length).toBeGreaterThan(250);
-  expect(unknowns(first)).toBeLessThanOrEqual(WINDOW);
+  expect(unknowns(first)).toBe(0);
 });
 
-test('a lasting overload is shed after its first timeout, keeps its goodput, and ends with the load', async () => {
+test('a lasting overload is shed before its first timeout, keeps its goodput, and ends with the load', async () => {
   const { first, last } = await run([FLOOD, { shape: 'burst', count: 500, atMs: 21_500 + HALF_TIMEOUT_MS }]);
-  expect(failures(first)[0]).toMatchObject({ code: 'TIMEOUT' });
-  expect(unknowns(first)).toBeLessThanOrEqual(WINDOW);
+  expect(failures(first)[0]).toMatchObject({ code: 'TOO_BUSY' });
+  expect(unknowns(first)).toBe(0);
   expect(longestMs(first.filter(({ startMs }) => startMs > 9_000))).toBeLessThan(HALF_TIMEOUT_MS + 500);
   const successes = (untilMs: number) =>
     first.filter(({ code, endMs }) => code === 'ok' && endMs < untilMs).length;
   expect(successes(20_000)).toBeGreaterThan(0.9 * 4 * successes(5_000));
   expect(failures(last)).toEqual([]);
+});
+
+test.for(['fenced put', 'get'] as const)('in a lasting overload, no %s times out', async (call) => {
+  const { first } = await run([{ ...FLOOD, call, count: 4_000 }]);
+  expect(new Set(first.map(({ code }) => code))).toEqual(new Set(['ok', 'TOO_BUSY']));
 });
 
 test('slow disks cause shedding too', async () => {

@@ -78,7 +78,7 @@ test.for(await fc.sample(anyPool, { numRuns: cases(3) }))(
     const parts = [{ shape: 'pool', count: 20 * width, width, call, [deadline]: timeoutMs }] as const;
     const [result] = await runPrograms([{ seed, latencyMs: 25, options: { inFlightMax: 4 }, parts, stall }]);
     const outcomes = result!.outcomes.flat();
-    expect(failuresOf(result!)).toContain(deadline === 'timeoutMs' ? 'TIMEOUT' : 'ABORTED');
+    expect(failuresOf(result!)).toContain(deadline === 'timeoutMs' ? 'TOO_BUSY' : 'ABORTED');
     const later = outcomes.filter(({ startMs }) => startMs > atMs + stall.forMs + timeoutMs);
     expect(later.length).toBeGreaterThan(width);
     expect(failuresOf({ ...result!, outcomes: [later] })).toEqual([]);
