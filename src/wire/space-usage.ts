@@ -3,7 +3,7 @@
 /**
  * What a row measures.
  *
- * - `history`: the events that watches can replay, and the values that they have replaced. It does not count towards
+ * - `history`: the events that watches can replay, and the values that they have replaced, by prefix. It does not count towards
  *   `stateBytesMax`, since a full store compacts it.
  * - `machine`: another state machine, such as the registry or a custom one
  * - `other`: the cluster's own records, such as sessions, leases and users
@@ -28,7 +28,7 @@ export interface UsageRow {
   readonly name?: string | undefined;
   /** Stored size. A collection's includes its indexes, and a queue's is an estimate. */
   readonly bytes: number;
-  /** Number of keys, documents or messages. */
+  /** Number of keys, documents or messages, or of the changes of keys in the history. */
   readonly count?: number | undefined;
 }
 

@@ -16,7 +16,7 @@ const MEASURE_MS = 300_000;
 const KINDS: Readonly<Record<UsageKind, readonly [kind: string, rest: string]>> = {
   keys: ['keys', '(other keys)'],
   'idempotency-records': ['idempotency records', ''],
-  history: ['history', ''],
+  history: ['history', '(other changes)'],
   'kept-history': ['kept history', ''],
   collection: ['collection', '(others, and metadata)'],
   queue: ['queue', '(others, results and history)'],

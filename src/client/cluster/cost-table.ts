@@ -2,6 +2,7 @@
 
 import { latencyText, rateText } from '../../lib/metrics/format-metric.ts';
 import type { CostGrouping, CostRow, CostSource } from '../../lib/metrics/node-costs.ts';
+import { sizeText } from '../../lib/text/size.ts';
 
 export interface CostColumn {
   readonly title: string;
@@ -20,6 +21,11 @@ const SOURCES: Readonly<Record<Exclude<CostSource, 'client'>, string>> = {
 const TIME: CostColumn = { title: 'Time', isNumber: true, textOf: ({ share }) => shareText(share) };
 const TRAFFIC: readonly CostColumn[] = [
   { title: 'Requests/s', isNumber: true, textOf: ({ requestsPerSecond }) => rateText(requestsPerSecond) },
+  {
+    title: 'Written/s',
+    isNumber: true,
+    textOf: ({ writtenBytesPerSecond: bytes }) => (bytes === undefined ? '–' : sizeText(Math.round(bytes))),
+  },
   { title: 'Latency', isNumber: true, textOf: ({ latencyMs }) => latencyText(latencyMs) },
 ];
 const MOSTLY: CostColumn = { title: 'Mostly', textOf: ({ mostly = '' }) => mostly };
@@ -39,6 +45,15 @@ export const COST_COLUMNS: Readonly<Record<CostGrouping, readonly CostColumn[]>>
   kind: [TIME, { title: 'Kind', textOf: ({ kind = '' }) => kind }, SOURCE, MOSTLY],
   prefix: [TIME, { title: 'Prefix', textOf: ({ prefix = '–' }) => prefix }, SOURCE, MOSTLY],
 };
+
+/** Orders the rows of all nodes: the clients, the costliest first, and then the nodes' own work. */
+export function compareCosts(one: CostRow, other: CostRow): number {
+  return Number(isOfClients(other)) - Number(isOfClients(one)) || other.share - one.share;
+}
+
+function isOfClients({ source }: CostRow): boolean {
+  return source === 'client' || source === 'hidden';
+}
 
 /** Formats a fraction of a node's time, such as `70 %`. */
 export function shareText(share: number): string {

@@ -45,6 +45,8 @@ export interface CostRow {
   readonly requestsPerSecond?: number | undefined;
   /** By client or user: the requests per second that a rate limit has refused. */
   readonly throttledPerSecond?: number | undefined;
+  /** By client or user: the size of the accepted commands per second, which every node must store. */
+  readonly writtenBytesPerSecond?: number | undefined;
   /** By client or user: the mean time from the arrival of a sampled request to its response. */
   readonly latencyMs?: number | undefined;
   /** The kind and prefix that take most of the row's time. */

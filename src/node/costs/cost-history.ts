@@ -18,6 +18,8 @@ export class Account {
   requests = 0;
   /** Those of `requests` that a rate limit has refused. */
   throttled = 0;
+  /** Size of the accepted commands among `requests`. */
+  writtenBytes = 0;
   nextLatencyAtMs = 0;
 
   constructor(client: string, { user, address }: Principal) {
@@ -36,6 +38,7 @@ export interface ClientLabel {
 export interface Usage {
   requests: number;
   throttled: number;
+  writtenBytes: number;
   /** Number and sum of the sampled latencies. */
   latencies: number;
   latencySumMs: number;
@@ -82,7 +85,7 @@ export class CostHistory {
     account.nextLatencyAtMs = nowMs + LATENCY_INTERVAL_MS;
     const { usages } = this.#current;
     if (usages.size >= CLIENTS_MAX && !usages.has(account.label)) {
-      account.requests = account.throttled = 0;
+      account.requests = account.throttled = account.writtenBytes = 0;
       return;
     }
     const usage = this.#collect(account);
@@ -121,7 +124,8 @@ export class CostHistory {
     const usage = this.#usageOf(account.label);
     usage.requests += account.requests;
     usage.throttled += account.throttled;
-    account.requests = account.throttled = 0;
+    usage.writtenBytes += account.writtenBytes;
+    account.requests = account.throttled = account.writtenBytes = 0;
     return usage;
   }
 
@@ -131,7 +135,7 @@ export class CostHistory {
 }
 
 export function createUsage(): Usage {
-  return { requests: 0, throttled: 0, latencies: 0, latencySumMs: 0, activities: new Map() };
+  return { requests: 0, throttled: 0, writtenBytes: 0, latencies: 0, latencySumMs: 0, activities: new Map() };
 }
 
 function startSlot(startMs: number): Slot {

@@ -1,4 +1,4 @@
-/** Adds up the sizes of a node's records by what they belong to. It reads no value, and works in short steps. */
+/** Adds up the sizes of a node's records by what they belong to. It reads no value but the history's events, and works in short steps. */
 
 import {
   collectionsIn,
@@ -9,16 +9,20 @@ import { COLLECTIONS } from '../../core/machine/features/collection/collection-r
 import { messageBytes, queuesFrom } from '../../core/machine/features/queue/queue-records.ts';
 import { QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import { SHOP } from '../../core/machine/features/shop/shop-fields.ts';
+import { readRootState } from '../../core/machine/framework/root-records.ts';
 import type { Steps } from '../../core/machine/framework/steps.ts';
 import { historyBytes } from '../../core/machine/root/state-metrics.ts';
-import { KEPT, KEPT_VERSIONS } from '../../core/machine/store/history/mvcc-requests.ts';
+import { DELETED_RECORDS, KEPT, KEPT_VERSIONS } from '../../core/machine/store/history/mvcc-requests.ts';
+import { HISTORY } from '../../core/machine/store/history/open-record.ts';
+import { type HistoryRecord, keyEventsOf } from '../../core/machine/store/history/revision-record.ts';
 import { IDEMPOTENCY_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
 import { KV } from '../../core/machine/store/keys/kv-types.ts';
 import type { RecordSpace } from '../../core/records/record-space.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { prefixEnd } from '../../core/records/records.ts';
-import { displayText } from '../../lib/base/binary-string.ts';
-import { findLevelEnd } from '../../lib/base/key-levels.ts';
+import { sizeOf } from '../../core/records/size-of.ts';
+import { displayText, ORDERED_KEY_LENGTH, orderedKey } from '../../lib/base/binary-string.ts';
+import { findLevelEnd, prefixOfLevels } from '../../lib/base/key-levels.ts';
 import type { SpaceUsage, UsageKind, UsageRow } from '../../wire/space-usage.ts';
 import type { DataViewer } from './data-viewer.ts';
 
@@ -26,6 +30,8 @@ import type { DataViewer } from './data-viewer.ts';
 const STEP_RECORDS = 1_000;
 /** Maximum number of named rows of each kind. */
 const NAMED_MAX = 100;
+/** Maximum number of prefixes that are added up at once in the history, where they come in any order. */
+const HISTORY_PREFIXES_MAX = 2_000;
 
 interface Tally {
   readonly name: string;
@@ -91,6 +97,7 @@ function* measureAll(
   const keys = yield* measureKeys(tree, undefined, viewer);
   const collections = yield* rankCollections(tree.space(COLLECTIONS));
   const queues = yield* rankQueues(tree.space(QUEUES));
+  const history = yield* rankHistory(tree);
   // From here on, all sizes are those of one moment. Reading the total first flushes the write buffers.
   const { bytes: totalBytes } = tree;
   const bytesOf = (...spaces: readonly string[]): number =>
@@ -98,7 +105,9 @@ function* measureAll(
   const bySpace: readonly UsageRow[] = [
     ...withinBytes(collections.toRows('collection', () => viewer.mayAudit, bytesOf(COLLECTIONS))),
     ...withinBytes(queues.toRows('queue', () => viewer.mayAudit, bytesOf(QUEUES))),
-    { kind: 'history', bytes: historyBytes(tree) },
+    ...withinBytes(
+      history.toRows('history', (name) => viewer.mayAudit || viewer.mayRead(name), historyBytes(tree)),
+    ),
     { kind: 'kept-history', bytes: bytesOf(KEPT, KEPT_VERSIONS) },
     { kind: 'shop', bytes: bytesOf(SHOP) },
     ...machines.map((name) => ({ kind: 'machine' as const, name, bytes: bytesOf(name) })),
@@ -156,6 +165,42 @@ function* rankQueues(space: RecordSpace): Steps<Ranking> {
     }
     from = page.length < STEP_RECORDS ? undefined : `${page.at(-1)?.[0]}\0`;
   }
+  return ranking;
+}
+
+/** Adds up the changes of keys by their first level. A change holds the value that it has replaced or deleted. */
+function* rankHistory(tree: RecordTree): Steps<Ranking> {
+  let tallies = new Map<string, Tally>();
+  const tallyOf = (key: string): Tally => {
+    const name = prefixOfLevels(key, 1);
+    if (tallies.size === HISTORY_PREFIXES_MAX) {
+      // What the smaller half had so far then counts as the rest.
+      const ranked = [...tallies].sort(([, one], [, other]) => other.bytes - one.bytes);
+      tallies = new Map(ranked.slice(0, HISTORY_PREFIXES_MAX / 2));
+    }
+    return tallies.getOrInsertComputed(name, () => ({ name, bytes: 0, count: 0 }));
+  };
+  // Later records are left out, so that a stream of writes cannot prolong the measurement.
+  const end = orderedKey(readRootState(tree).revision + 1);
+  for (let from = ''; ; yield) {
+    const [entry] = tree.space(HISTORY).range<HistoryRecord>(from, end, { limit: 1 });
+    if (entry === undefined) break;
+    from = `${entry[0]}\0`;
+    for (const [at, event] of entry[1].flatMap((revision) => keyEventsOf(revision)).entries()) {
+      const tally = tallyOf(event[1]);
+      tally.bytes += sizeOf(event);
+      tally.count++;
+      if (at % STEP_RECORDS === STEP_RECORDS - 1) yield;
+    }
+  }
+  yield* scanSizes(tree.space(DELETED_RECORDS), '', (key) => {
+    const tally = tallyOf(key.slice(ORDERED_KEY_LENGTH));
+    // The deletion's event has been counted already.
+    tally.count--;
+    return tally;
+  });
+  const ranking = new Ranking();
+  for (const tally of tallies.values()) ranking.add(tally);
   return ranking;
 }
 

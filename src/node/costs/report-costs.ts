@@ -69,7 +69,8 @@ function addUp(slots: CostPeriod['usages']): ReadonlyMap<string, Usage> {
   return sums;
 }
 
-function addCounts(sum: Usage, { requests, throttled, latencies, latencySumMs }: Usage): void {
+function addCounts(sum: Usage, { requests, throttled, writtenBytes, latencies, latencySumMs }: Usage): void {
+  sum.writtenBytes += writtenBytes;
   sum.throttled += throttled;
   sum.requests += requests;
   sum.latencies += latencies;
@@ -97,7 +98,7 @@ function showPrefix(
 }
 
 function rowOf(labels: Labels, usage: Usage, wholeMs: number): CostRow {
-  const { requests, throttled, latencies, latencySumMs, activities } = usage;
+  const { requests, throttled, writtenBytes, latencies, latencySumMs, activities } = usage;
   const ranked = [...activities].sort(([, one], [, other]) => other - one);
   // Receiving and sending only accompany the requests, which say more.
   const [mostly] = ranked.find(([name]) => name !== 'receive' && name !== 'send') ?? ranked[0] ?? [];
@@ -106,6 +107,7 @@ function rowOf(labels: Labels, usage: Usage, wholeMs: number): CostRow {
     share: ranked.reduce((sum, [, ms]) => sum + ms, 0) / wholeMs,
     requestsPerSecond: requests === 0 ? undefined : (1_000 * (requests - throttled)) / wholeMs,
     throttledPerSecond: throttled === 0 ? undefined : (1_000 * throttled) / wholeMs,
+    writtenBytesPerSecond: writtenBytes === 0 ? undefined : (1_000 * writtenBytes) / wholeMs,
     latencyMs: latencies === 0 ? undefined : latencySumMs / latencies,
     mostly,
   };

@@ -146,3 +146,25 @@ test('a rate limit shows as refused requests, which do not count towards the rat
   );
   expect(row.client).toBe('throttled');
 });
+
+test("a client's written bytes are counted, and those that it reads are not", async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await cluster.leader();
+  const writer = clientOf(cluster.endpoints, { name: 'writer' });
+  await writer.kv.put('a', new Uint8Array(500_000));
+  await clientOf(cluster.endpoints, { name: 'reader' }).kv.get('a');
+  const { rows, windowMs } = await until('the written bytes', async () => {
+    // The node collects a client's counts with a later response.
+    await writer.kv.get('missing');
+    const costs = (await (
+      await fetch(`http://${cluster.address(1)}/costs?windowMs=300000`)
+    ).json()) as NodeCosts;
+    return (
+      costs.rows.some(({ writtenBytesPerSecond = 0 }) => writtenBytesPerSecond * costs.windowMs > 1e8) &&
+      costs
+    );
+  });
+  const written = (name: string) => rows.find(({ client }) => client === name)?.writtenBytesPerSecond;
+  expect(written('reader')).toBeUndefined();
+  expect(Math.round((written('writer')! * windowMs) / 1e8)).toBe(5);
+});

@@ -1,4 +1,4 @@
-import { COST_COLUMNS } from '../../../../src/client/cluster/cost-table.ts';
+import { compareCosts, COST_COLUMNS } from '../../../../src/client/cluster/cost-table.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
 import { type NodeResponse, readCosts } from '../../../../src/client/cluster/read-from-nodes.ts';
 import type { CostQuery, NodeCosts } from '../../../../src/lib/metrics/node-costs.ts';
@@ -45,7 +45,7 @@ function viewOf(nodes: readonly NodeResponse<NodeCosts>[], { by, windowMs }: Cos
   const columns = COST_COLUMNS[by];
   const rows = nodes
     .flatMap((node) => ('body' in node ? node.body.rows.map((row) => ({ row, nodeId: node.nodeId })) : []))
-    .sort((one, other) => one.nodeId - other.nodeId);
+    .sort((one, other) => compareCosts(one.row, other.row) || one.nodeId - other.nodeId);
   const notes = nodes.flatMap((node) => {
     if ('problem' in node) return printable(`${node.endpoint} ${node.problem}`);
     return node.body.omitted === 0 ? [] : `n${node.nodeId} omits ${node.body.omitted} smaller rows`;

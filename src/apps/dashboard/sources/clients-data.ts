@@ -5,7 +5,7 @@ export const CLIENT_PERIODS: readonly [number, ...number[]] = [10, 60, 300];
 
 export interface ClientsData {
   readonly by: CostGrouping;
-  /** The rows of all nodes, each node's largest first. */
+  /** The rows of all nodes, the costliest client first. */
   readonly costs: readonly (CostRow & { readonly nodeId: number })[];
   /** Number of rows, including the smaller ones that the nodes omit. */
   readonly total: number;

@@ -1,3 +1,4 @@
+import { compareCosts } from '../../../client/cluster/cost-table.ts';
 import { readCosts } from '../../../client/cluster/read-from-nodes.ts';
 import { COST_GROUPINGS, DEFAULT_COST_QUERY, PREFIX_DEPTH_MAX } from '../../../lib/metrics/node-costs.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
@@ -24,7 +25,9 @@ export const followClients: ViewSource = polled(
     const reported = nodes.filter((node) => 'body' in node).sort((one, other) => one.nodeId - other.nodeId);
     return {
       by,
-      costs: reported.flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId }))),
+      costs: reported
+        .flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId })))
+        .sort(compareCosts),
       total: reported.reduce((sum, { body }) => sum + body.rows.length + body.omitted, 0),
       silent: nodes.flatMap((node) =>
         'problem' in node ? truncateNote(`${node.endpoint} ${node.problem}`) : [],

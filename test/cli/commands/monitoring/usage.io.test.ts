@@ -26,6 +26,7 @@ test('usage lists each kind of data, largest first, and its rows add up to the s
   expect(rows.map(({ kind, name = '' }) => `${kind} ${name}`.trim())).toEqual(
     expect.arrayContaining([
       'history',
+      'history config/',
       'kept-history',
       'collection tickets',
       'queue mail',

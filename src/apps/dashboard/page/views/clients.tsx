@@ -19,7 +19,7 @@ interface ChoiceProps {
 
 const NODE: Column<Row> = { title: 'Node', cellOf: ({ nodeId }) => `n${nodeId}` };
 /** The columns that a narrow screen omits. */
-const OPTIONAL: ReadonlySet<string> = new Set(['Requests/s', 'Latency', 'Address', 'Source']);
+const OPTIONAL: ReadonlySet<string> = new Set(['Requests/s', 'Written/s', 'Latency', 'Address', 'Source']);
 const GROUPINGS = COST_GROUPINGS.map((by) => [by, by] as const);
 const PERIODS = CLIENT_PERIODS.map(
   (seconds) => [seconds, seconds < 60 ? `${seconds} s` : `${seconds / 60} min`] as const,
