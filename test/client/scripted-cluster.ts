@@ -109,7 +109,7 @@ export class ScriptedCluster {
   /** Denies a get. A batch omits that get, as a node's does. */
   deniesGet: (key: string) => boolean = () => false;
   /** Number of a batch's gets that fit into its reply. */
-  getsPerReply = Infinity;
+  getsPerReply: number = Infinity;
   /** Log time in ms. */
   timeMs = 0;
   /** The leader's wall clock in ms since 1970. */

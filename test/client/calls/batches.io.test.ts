@@ -146,7 +146,8 @@ test('consecutive gets of one consistency share a batch, and keep their order am
   expect(requestsIn(cluster)).toEqual([
     'put a, put b',
     ...['a b c d e', 'a b', 'f g', 'h i', 'j k'].map((keys) => `gets ${keys}`),
-    ...['get l', 'get m', 'get n', 'put o'],
+    ...['l', 'm', 'n'].map((key) => `get ${key}`),
+    'put o',
   ]);
 });
 

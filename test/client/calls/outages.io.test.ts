@@ -110,15 +110,17 @@ test('failFastAfterMs also fails puts at a node without a leader that has offere
   const client = clientOf([cluster.address(leader)], { ...QUIET, failFastAfterMs: 1, timeoutMs: 5_000 });
   await client.kv.put('a', '');
   for (const id of [1, 2, 3]) if (id !== leader) await cluster.stop(id);
-  const failsFast = (call: Promise<unknown>): Promise<boolean> =>
-    call.then(
-      () => false,
-      (error: StoreError) => error.message.includes('failFastAfterMs'),
-    );
   await until('the outage', () => failsFast(client.kv.get('a', { timeoutMs: 20 })));
   await client.kv.get('a', { consistency: 'stale' });
   expect(await Promise.all(['a', 'b'].map((key) => failsFast(client.kv.put(key, ''))))).toEqual([true, true]);
 });
+
+function failsFast(call: Promise<unknown>): Promise<boolean> {
+  return call.then(
+    () => false,
+    (error: StoreError) => error.message.includes('failFastAfterMs'),
+  );
+}
 
 /** Proxies an address to a port. Clients that no node relays get no byte until the returned function is called. */
 function holdDirectClients(address: string, port: number): () => void {
