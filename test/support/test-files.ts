@@ -8,7 +8,12 @@ export const CLUSTERS: readonly string[] = ['test/core/replica/**/*.test.ts', 't
 
 /** The tests of `IO` that `npm test` runs: each main guarantee and feature once. `npm run test:io` runs the others. */
 export const SMOKE: readonly string[] = [
+  'test/client/calls/batch-programs.io.test.ts',
+  'test/client/calls/batches.io.test.ts',
+  'test/client/calls/buffer-sizes.io.test.ts',
   'test/core/raft/random-members.io.test.ts',
+  'test/lib/process/message-writer.io.test.ts',
+  'test/node/clients/get-batches.io.test.ts',
   'test/system/partitions/shipped-client.io.test.ts',
   'test/system/processes/features.io.test.ts',
   'test/system/processes/leader-lost.io.test.ts',

@@ -1,5 +1,5 @@
-const SLAB_BYTES = 16 * 1024;
-const COPY_MAX_BYTES = 1024;
+export const SLAB_BYTES: number = 16 * 1024;
+export const COPY_MAX_BYTES = 1024;
 
 /**
  * Slab allocator for copies of bytes. Small copies share slabs, because a separate backing store costs ten times as

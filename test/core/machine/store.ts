@@ -7,6 +7,7 @@ import type { ChangeObserver } from '../../../src/core/machine/root/applied-chan
 import { isBuiltIn } from '../../../src/core/machine/root/built-in-requests.ts';
 import type { QueryOutcome } from '../../../src/core/machine/root/execute-query.ts';
 import { createRoot, type Root } from '../../../src/core/machine/root/root.ts';
+import type { EntryProgress } from '../../../src/core/machine/root/time-limit/entry-progress.ts';
 import type { EventHistoryLimits } from '../../../src/core/machine/store/history/history.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import type { RecordEntry } from '../../../src/core/records/records.ts';
@@ -22,6 +23,7 @@ export class Store {
   /** Time by which the hosts' wall clocks are ahead of log time. */
   aheadMs = 5_000_000;
   observer: ChangeObserver | undefined;
+  progress: EntryProgress | undefined;
   #index = 0;
   #sequence = 0;
   #session: number | undefined;
@@ -54,7 +56,13 @@ export class Store {
   applyRaw(machine: string, body: unknown, session: SessionStamp | undefined): CommandOutcome {
     this.#index++;
     const logged = { machine, body, session, timeMs: this.timeMs, wallMs: this.aheadMs + this.timeMs };
-    return this.root.apply(this.tree, reload(logged), { index: this.#index, term: 1 }, this.observer);
+    return this.root.apply(
+      this.tree,
+      reload(logged),
+      { index: this.#index, term: 1 },
+      this.observer,
+      this.progress,
+    );
   }
 
   /** Parses a command, applies it in this store's default session, and returns its result. */

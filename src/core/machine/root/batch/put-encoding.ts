@@ -28,8 +28,8 @@ import type { BatchReader } from './batch-requests.ts';
 export type PutResult = Extract<KvResult, { kind: 'put' }>;
 
 /** Maximum sizes of an encoded put. With them, the record and the event are both small enough to be stored encoded. */
-const KEY_BYTES_MAX = 1024;
-const VALUE_BYTES_MAX = 12 * 1024;
+export const KEY_BYTES_MAX = 1024;
+export const VALUE_BYTES_MAX: number = 12 * 1024;
 
 /** Sizes by `sizeOf`, without the events, the key, the value and the replaced record. */
 export const REVISION_BYTES: number = sizeOf([KV, []]);
