@@ -6,14 +6,22 @@ export const IO: readonly string[] = ['test/**/*.io.test.ts'];
 /** Fast tests that `npm run check` leaves to `npm test`: they run whole clusters, which takes a third of the time. */
 export const CLUSTERS: readonly string[] = ['test/core/replica/**/*.test.ts', 'test/testing/**/*.test.ts'];
 
-/** The tests of `IO` that `npm test` runs: each main guarantee and feature once. `npm run test:io` runs the others. */
+/**
+ * The tests of `IO` that `npm test` runs: each main guarantee and feature once, and the path of a put, a get and a watch.
+ * `npm run test:io` runs the others.
+ */
 export const SMOKE: readonly string[] = [
+  'test/client/calls/aborts.io.test.ts',
   'test/client/calls/batch-programs.io.test.ts',
   'test/client/calls/batches.io.test.ts',
   'test/client/calls/buffer-sizes.io.test.ts',
+  'test/client/watch.io.test.ts',
   'test/core/raft/random-members.io.test.ts',
   'test/lib/process/message-writer.io.test.ts',
+  'test/node/clients/batches.io.test.ts',
   'test/node/clients/get-batches.io.test.ts',
+  'test/node/clients/unencodable.io.test.ts',
+  'test/node/storage/log-store.io.test.ts',
   'test/system/partitions/shipped-client.io.test.ts',
   'test/system/processes/features.io.test.ts',
   'test/system/processes/leader-lost.io.test.ts',

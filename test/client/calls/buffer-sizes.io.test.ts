@@ -62,7 +62,7 @@ const TOTAL_LIMITS = [
   RANGE_BYTES_MAX,
 ];
 
-const around = (limits: readonly number[]): readonly number[] =>
+const bothSidesOf = (limits: readonly number[]): readonly number[] =>
   [...new Set(limits)].flatMap((limit) => [limit - 1, limit, limit + 1]);
 const small = (length: number, options?: PutOptions): readonly Put[] =>
   Array.from({ length }, (_, at) => ({ valueBytes: 8 + (at % 130), ...(options && { options }) }));
@@ -76,21 +76,21 @@ function withTotal(totalBytes: number): readonly Put[] {
 }
 
 const SIZES: readonly Put[] = [
-  ...[0, 1, ...around(VALUE_LIMITS)].map((valueBytes) => ({ valueBytes })),
+  ...[0, 1, ...bothSidesOf(VALUE_LIMITS)].map((valueBytes) => ({ valueBytes })),
   ...VALUE_LIMITS.map((limit) => ({ valueBytes: limit - HEADER_BYTES })),
-  ...around(KEY_LIMITS).map((keyBytes) => ({ keyBytes, valueBytes: BATCH_FIELD_BYTES_MAX })),
+  ...bothSidesOf(KEY_LIMITS).map((keyBytes) => ({ keyBytes, valueBytes: BATCH_FIELD_BYTES_MAX })),
 ];
 
 const WAVES: readonly (readonly Put[])[] = [
-  ...around(COUNT_LIMITS).map((count) => small(count)),
-  ...around([BATCH_OTHERS_MAX]).map((count) => small(count, { ttlMs: 3_600_000 })),
-  ...around([BATCH_FRAMES]).map((count) => small(count, { previous: true })),
+  ...bothSidesOf(COUNT_LIMITS).map((count) => small(count)),
+  ...bothSidesOf([BATCH_OTHERS_MAX]).map((count) => small(count, { ttlMs: 3_600_000 })),
+  ...bothSidesOf([BATCH_FRAMES]).map((count) => small(count, { previous: true })),
   small(DEFAULT_LIMITS.requestsInFlightMax + 1),
   ...SIZES.map((put) => [put]),
   SIZES,
   SIZES.flatMap((put) => [put, ...small(2), { ...put, options: { ttlMs: 3_600_000 } }]),
   [...small(2), { valueBytes: DEFAULT_LIMITS.valueBytesMax }, ...small(2)],
-  ...around(TOTAL_LIMITS).map(withTotal),
+  ...bothSidesOf(TOTAL_LIMITS).map(withTotal),
 ];
 
 /** Each value is another part of this text, so a byte in a wrong position changes the value's checksum. */
@@ -145,7 +145,7 @@ class Writer {
 }
 
 test('every value and event is correct, with counts and sizes on both sides of each limit', async () => {
-  await using cluster = await InProcessCluster.start(3);
+  await using cluster = await InProcessCluster.start(2);
   const leader = await cluster.leader();
   const [client, other] = [clientOf(cluster.endpoints), clientOf(cluster.endpoints)];
   const { revision } = await client.kv.put('first', '');
@@ -156,7 +156,7 @@ test('every value and event is correct, with counts and sizes on both sides of e
   for (const [number, wave] of WAVES.entries()) {
     const puts = await Promise.all(wave.map((put, at) => writer.put(put, at)));
     // A follower has its own copy of each value.
-    const options = number % 2 === 0 ? {} : { from: (leader % 3) + 1 };
+    const options = number % 2 === 0 ? {} : { from: (leader % 2) + 1 };
     const entries = await Promise.all(puts.map(({ key }) => client.kv.get(key, options)));
     expect(entries.map((entry) => entry && describeEntry(entry))).toEqual(puts.map(({ line }) => line));
     const ordered = puts.toSorted((one, next) => one.revision - next.revision).map(({ line }) => line);

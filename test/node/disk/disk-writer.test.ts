@@ -5,7 +5,7 @@ import { WaitMeter } from '../../../src/core/replica/health/wait-meter.ts';
 import type { Purged, Staged, StateSynced, Written } from '../../../src/core/replica/shared/input.ts';
 import type { Output } from '../../../src/core/replica/shared/output.ts';
 import { DiskWriter, type DiskWriterOptions } from '../../../src/node/disk/disk-writer.ts';
-import type { LogStorage } from '../../../src/node/storage/log-storage.ts';
+import type { LogPurge, LogStorage } from '../../../src/node/storage/log-storage.ts';
 import type { StateStorage } from '../../../src/node/storage/state-storage.ts';
 import { EMPTY_OUTPUT } from '../../core/replica/empty-output.ts';
 import { until } from '../../support/until.ts';
@@ -21,6 +21,8 @@ class Bench {
   readonly failures: unknown[] = [];
   readonly #pending: { readonly name: string; readonly end: (error?: Error) => void }[] = [];
   readonly disk: DiskWriter;
+  readonly state: StateStorage;
+  logPurge: LogPurge = { isDone: true, compactTo: 0 };
   /** Decides whether the log's `writeSync` performs the write. */
   atOnce: () => boolean = () => false;
 
@@ -29,12 +31,12 @@ class Bench {
       open: () => Promise.reject(new Error('not here')),
       write: ({ id }) => this.#begin(`log ${id}`),
       writeSync: () => this.atOnce(),
-      purge: () => Promise.reject(new Error('not here')),
+      purge: (index) => this.#begin(`purge log ${index}`).then(() => this.logPurge),
       diskLevel: 'ample',
       setPreallocation: () => undefined,
       close: () => Promise.resolve(),
     };
-    const state: StateStorage = {
+    this.state = {
       open: () => Promise.reject(new Error('not here')),
       write: (changes, applied) =>
         this.#begin(`state ${Array.from(changes, ({ key }) => key).join('')} ${applied.index}`),
@@ -42,7 +44,7 @@ class Bench {
       stage: (changes) => this.#begin(`stage ${changes.map(({ key }) => key).join('')}`),
       discardStage: () => this.#begin('discard'),
       replace: (applied) => this.#begin(`replace ${applied.index}`),
-      purge: () => Promise.reject(new Error('not here')),
+      purge: (_, index) => this.#begin(`purge state ${index}`),
       purgedIndex: 0,
       isFull: false,
       collectGarbage: () => Promise.resolve(false),
@@ -51,7 +53,7 @@ class Bench {
     };
     this.disk = new DiskWriter({
       log,
-      state,
+      state: this.state,
       applied: at(0),
       onInput: (input) => this.inputs.push(describeInput(input)),
       onFailure: (error) => this.failures.push(error),
@@ -83,7 +85,8 @@ class Bench {
 
 function describeInput(input: Written | Staged | StateSynced | Purged): string {
   if (input.kind === 'state-synced') return `synced ${input.index}`;
-  if (input.kind === 'purged') return 'purged';
+  if (input.kind === 'purged')
+    return `${input.isDone ? 'purged' : 'not purged'} ${input.compactTo}${input.awaitsViews === true ? ' yet' : ''}`;
   return input.kind === 'written' ? `written ${input.write}` : `staged ${input.id}`;
 }
 
@@ -235,4 +238,64 @@ test.each([
   syncs[0]!();
   await bench.finish(task);
   expect(meter.stateWaitMs).toBe(0);
+});
+
+test('staged changes are stored or discarded in order, and only stored ones are reported', async () => {
+  const bench = new Bench();
+  const stage = [{ kind: 'discard' }, { kind: 'write', id: 7, changes: [change('a')] }] as const;
+  bench.disk.execute({ ...EMPTY_OUTPUT, stage });
+  for (const name of ['discard', 'stage a']) await bench.finish(name);
+  expect([bench.trace, bench.inputs]).toEqual([['discard', 'stage a'], ['staged 7']]);
+});
+
+test.for([
+  [{ isDone: true, compactTo: 0 }, undefined, ['purged 0']],
+  [{ isDone: true, compactTo: 0 }, true, ['purged 0']],
+  [{ isDone: true, compactTo: 0 }, false, []],
+  [{ isDone: false, compactTo: 3 }, false, ['not purged 3']],
+] as const)(
+  'a log purge with %o, and %s for the other files, reports %o',
+  async ([purge, others, inputs]) => {
+    const bench = new Bench(others === undefined ? {} : { afterLogPurge: () => Promise.resolve(others) });
+    bench.logPurge = purge;
+    bench.disk.execute({
+      ...EMPTY_OUTPUT,
+      replaceState: { applied: at(9) },
+      purge: { kind: 'log', index: 5 },
+    });
+    expect(bench.trace).toEqual(['replace 9']);
+    for (const name of ['replace 9', 'purge log 5']) await bench.finish(name);
+    expect([bench.inputs, bench.failures]).toEqual([inputs, []]);
+  },
+);
+
+test.for([
+  [{ purgedIndex: 4 }, ['not purged 0']],
+  [{ purgedIndex: 5 }, ['purged 0']],
+  [{ purgedIndex: 5, deferredPurge: Promise.resolve() }, ['not purged 0 yet', 'purged 0']],
+] as const)('a state purge that leaves %o reports %o, and is not timed', async ([state, inputs]) => {
+  const meter = new WaitMeter(10);
+  const bench = new Bench({ meter });
+  Object.assign(bench.state, state);
+  let closes = 0;
+  const records = Object.assign(held(), { close: () => void closes++ });
+  bench.disk.execute({ ...EMPTY_OUTPUT, purge: { kind: 'state', index: 5, records } });
+  meter.tick(0, 0);
+  expect(meter.stateWaitMs).toBe(0);
+  await bench.finish('purge state 5');
+  expect([bench.trace, bench.inputs, closes]).toEqual([['purge state 5'], inputs, 1]);
+});
+
+test.for<readonly [string, Partial<Output>]>([
+  ['log 1', { write: write(1) }],
+  ['purge log 5', { purge: { kind: 'log', index: 5 } }],
+  ['sync', { syncState: true }],
+])('after the task "%s" has failed, a node that stops writes nothing', async ([task, output]) => {
+  const bench = new Bench();
+  const error = new Error('input/output error');
+  bench.disk.execute({ ...EMPTY_OUTPUT, ...output });
+  await bench.finish(task, error);
+  bench.disk.execute({ ...EMPTY_OUTPUT, ...output });
+  await bench.disk.finish({ takeState: expect.unreachable, compactLog: expect.unreachable });
+  expect([bench.trace, bench.inputs, bench.failures]).toEqual([[task], [], [error]]);
 });

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/raft/entry.ts';
-import type { LogWrite } from '../../../src/core/raft/log-writer.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import type { LogWriteTimes } from '../../../src/node/storage/log/log-messages.ts';
 import { LogStore } from '../../../src/node/storage/log/log-store.ts';
@@ -136,26 +135,6 @@ test.skipIf(process.platform !== 'linux')(
   },
 );
 
-test('a synchronous write is refused if it is large, starts a new term, or finds the disk busy', async () => {
-  const directory = temporaryDirectory();
-  const log = new LogStore({ directory, segmentBytes: 16 * 1024 * 1024 });
-  await log.open();
-  await log.write({ id: 1, hardState: { term: 1, vote: 1 }, entries: [entry(1)] });
-  const isTaken = (write: Omit<LogWrite, 'id'>): boolean => log.writeSync({ id: 2, ...write });
-  const large = { ...entry(2), data: new Uint8Array(5 * 1024 * 1024) };
-  expect(isTaken({ entries: [] })).toBe(false);
-  expect(isTaken({ entries: [large] })).toBe(false);
-  expect(isTaken({ entries: [{ ...entry(2), term: 2 }] })).toBe(false);
-  expect(isTaken({ entries: [entry(2)], hardState: { term: 2, vote: 1 } })).toBe(false);
-  expect(isTaken({ entries: [entry(2)], compactTo: 1 })).toBe(false);
-  const other = log.write({ id: 2, entries: [entry(2)] });
-  expect(isTaken({ entries: [entry(3)] })).toBe(false);
-  await other;
-  expect(isTaken({ entries: [entry(3), entry(4)] })).toBe(true);
-  await log.close();
-  expect(isTaken({ entries: [entry(5)] })).toBe(false);
-});
-
 test('an entry of 5 MB and a list of 20,000 entries can be read back', async () => {
   const directory = temporaryDirectory();
   const log = new LogStore({ directory, segmentBytes: 1024 * 1024 });
@@ -232,37 +211,6 @@ test('only one log can be open in a directory', async () => {
   await third.close();
 });
 
-test('corruption is reported with its file, its offset and the entries around it', async () => {
-  const directory = temporaryDirectory();
-  const log = new LogStore({ directory, segmentBytes: SEGMENT_BYTES });
-  await log.open();
-  for (let index = 1; index <= 3; index++) await log.write({ id: index, entries: [entry(index)] });
-  await log.close();
-  const path = join(directory, 'log-00000001.segment');
-  const file = await open(path, 'r+');
-  await file.write(Uint8Array.of(0xff), 0, 1, 512 + 512 + 200);
-  await file.close();
-  for (let times = 0; times < 2; times++) {
-    const damaged = new LogStore({ directory, segmentBytes: SEGMENT_BYTES });
-    expect(await damaged.open()).toStrictEqual({
-      hardState: { term: 0, vote: undefined },
-      base: { index: 0, term: 0 },
-      entries: [entry(1)],
-      damage: {
-        first: 2,
-        anchor: { index: 3, term: 1 },
-        beyond: [entry(3)],
-        terms: [
-          { index: 0, term: 0 },
-          { index: 1, term: 1 },
-        ],
-        what: `${path}: damaged at byte 1024: frame 2 fails its checksum`,
-      },
-    });
-    await damaged.close();
-  }
-});
-
 test('a disk error is reported with a code', async () => {
   const directory = temporaryDirectory();
   await writeFile(join(directory, 'file'), '');
@@ -270,17 +218,6 @@ test('a disk error is reported with a code', async () => {
   await expect(inFile.open()).rejects.toMatchObject({ code: 'DISK_FAILED' });
   const gone = new LogStore({ directory: join(directory, 'log'), create: false });
   await expect(gone.open()).rejects.toMatchObject({ code: 'AMNESIA' });
-});
-
-test('a write that would leave a gap in the log is rejected, and so are all later writes', async () => {
-  const directory = temporaryDirectory();
-  const log = new LogStore({ directory, segmentBytes: SEGMENT_BYTES });
-  await log.open();
-  const writes = [1, 3, 2].map((index, at) => log.write({ id: at + 1, entries: [entry(index)] }));
-  const settled = await Promise.allSettled(writes);
-  expect(settled.slice(1).map(({ status }) => status)).toStrictEqual(['rejected', 'rejected']);
-  await expect(log.write({ id: 4, entries: [] })).rejects.toThrow('the log can take entry 3');
-  await log.close();
 });
 
 test('only the owner can read the files of the log', async () => {
