@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
+import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { NO_STAGES } from '../../../src/lib/metrics/stages.ts';
 import {
@@ -53,6 +54,8 @@ export class MemoryConnection {
   readonly connection: ClientConnection;
   /** Resolves when the WebSocket has closed. */
   readonly closed: Promise<unknown>;
+  /** The error of each close that the connection has reported. */
+  readonly errors: (StoreError | undefined)[] = [];
 
   constructor(changes: Partial<ClientLimits>) {
     const limits = { ...CLIENT_LIMITS, ...changes };
@@ -67,7 +70,10 @@ export class MemoryConnection {
       onSlow: ignore,
       onUnencodable: () => [],
       onGone: ignore,
-      onClose: (connection) => receivers.delete(connection),
+      onClose: (connection, error) => {
+        receivers.delete(connection);
+        this.errors.push(error);
+      },
     };
     let webSocket!: WebSocket;
     SERVER.handleUpgrade(UPGRADE, this.socket, Buffer.alloc(0), (upgraded) => (webSocket = upgraded));
@@ -89,6 +95,8 @@ export class MemoryConnection {
 /** Like TCP, completes a write at once if it fits the send buffer, and otherwise once the peer has read enough. */
 class ThrottledSocket extends Duplex {
   bytesRead = 0;
+  /** The first byte of the latest write, which is that of a WebSocket frame unless the write is a payload. */
+  lastHeader: number | undefined;
   /** Free bytes of the send buffer; negative while a write is pending. */
   #freeBytes = 1_000;
   #onWritten: (() => void) | undefined;
@@ -107,6 +115,7 @@ class ThrottledSocket extends Duplex {
   }
 
   override _write(chunk: Buffer, _: unknown, done: () => void): void {
+    this.lastHeader = chunk[0] ?? this.lastHeader;
     this.#onWritten = done;
     this.drain(-chunk.length);
   }

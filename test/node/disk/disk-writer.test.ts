@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Position } from '../../../src/core/raft/entry.ts';
 import type { RecordChange } from '../../../src/core/records/records.ts';
 import { WaitMeter } from '../../../src/core/replica/health/wait-meter.ts';
@@ -128,7 +128,7 @@ test('after a slow write, synchronous writes are suspended for many writes', () 
     meter.wroteLog(durationMs);
     return bench.disk.writeLogSync({ ...EMPTY_OUTPUT, write: write(1) });
   };
-  expect([isWrittenAfter(49), isWrittenAfter(500)]).toEqual([true, false]);
+  expect([isWrittenAfter(50), isWrittenAfter(51)]).toEqual([true, false]);
   expect(Array.from({ length: 100 }, () => isWrittenAfter(1)).indexOf(true)).toBe(99);
 });
 
@@ -242,7 +242,8 @@ test.each([
 
 test('staged changes are stored or discarded in order, and only stored ones are reported', async () => {
   const bench = new Bench();
-  const stage = [{ kind: 'discard' }, { kind: 'write', id: 7, changes: [change('a')] }] as const;
+  const changes = [{ key: 'a', encoded: new Uint8Array(), bytes: 0, stamp: 1, stampBefore: 0 }];
+  const stage = [{ kind: 'discard' }, { kind: 'write', id: 7, changes }] as const;
   bench.disk.execute({ ...EMPTY_OUTPUT, stage });
   for (const name of ['discard', 'stage a']) await bench.finish(name);
   expect([bench.trace, bench.inputs]).toEqual([['discard', 'stage a'], ['staged 7']]);
@@ -277,13 +278,13 @@ test.for([
   const meter = new WaitMeter(10);
   const bench = new Bench({ meter });
   Object.assign(bench.state, state);
-  let closes = 0;
-  const records = Object.assign(held(), { close: () => void closes++ });
+  const close = vi.fn<() => void>();
+  const records = Object.assign(held(), { close });
   bench.disk.execute({ ...EMPTY_OUTPUT, purge: { kind: 'state', index: 5, records } });
   meter.tick(0, 0);
   expect(meter.stateWaitMs).toBe(0);
   await bench.finish('purge state 5');
-  expect([bench.trace, bench.inputs, closes]).toEqual([['purge state 5'], inputs, 1]);
+  expect([bench.trace, bench.inputs, close.mock.calls.length]).toEqual([['purge state 5'], inputs, 1]);
 });
 
 test.for<readonly [string, Partial<Output>]>([

@@ -149,9 +149,11 @@ function limitMsOf(test: string): number {
 }
 
 function withoutOverlaps(all: readonly GeneratedMutant[]): readonly GeneratedMutant[] {
-  const overlap = (one: GeneratedMutant, other: GeneratedMutant): boolean =>
-    one.file === other.file && one.edit.start < other.edit.end && other.edit.start < one.edit.end;
   return all.filter((mutant, at) => !all.slice(0, at).some((earlier) => overlap(earlier, mutant)));
+}
+
+function overlap(one: GeneratedMutant, other: GeneratedMutant): boolean {
+  return one.file === other.file && one.edit.start < other.edit.end && other.edit.start < one.edit.end;
 }
 
 function awaiting(group: readonly GeneratedMutant[], test: string): readonly GeneratedMutant[] {

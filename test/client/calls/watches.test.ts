@@ -1,0 +1,142 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { EventBatch } from '../../../src/client/calls/event-batch.ts';
+import { Watches, type WatchOptions } from '../../../src/client/calls/watches.ts';
+import type { ClientSettings } from '../../../src/client/options.ts';
+import type { StoreEvent } from '../../../src/core/machine/framework/command.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
+import type { ClientFrame } from '../../../src/wire/frames.ts';
+
+const MIB = 1_024 * 1_024;
+const DONE = { done: true, value: undefined };
+
+const eventOf = (revision: number, value: unknown = null): StoreEvent => ({
+  revision,
+  machine: 'kv',
+  kind: 'put',
+  key: 'a',
+  value,
+});
+
+/** A client's watches, whose frames the test reads and responds to. The store is at revision 10. */
+function setUp(watchBufferMax = 4) {
+  const sent: string[] = [];
+  const send = (frame: ClientFrame): void => {
+    sent.push(frame.kind === 'watch' ? `from ${frame.fromRevision}` : frame.kind);
+  };
+  const connection = {
+    leader: { send },
+    current: { send },
+    open: () => undefined,
+    markUnavailable: () => undefined,
+  };
+  const settings = { watchBufferMax, backoffMinMs: 1, backoffMaxMs: 1 } as ClientSettings;
+  let request = 0;
+  const watches = new Watches(
+    settings,
+    connection,
+    () => ++request,
+    () => Promise.resolve(10),
+  );
+  onTestFinished(() => watches.close());
+  return {
+    watches,
+    /** Returns the frames since the last call. */
+    frames: () => sent.splice(0),
+    open: (options: WatchOptions = { fromRevision: 1 }) =>
+      watches.open({ machine: 'kv', key: 'a' } as never, options, ({ revision }) => revision),
+    /** Sends the latest subscription the revisions after `after`, up to `revision`. */
+    deliver: (after: number, revision: number, events = [eventOf(revision)]) =>
+      watches.onEvents({ kind: 'watch-events', requests: [request], after, revision, events } as never),
+  };
+}
+
+test.for([
+  ['events', 4, null],
+  ['bytes', 100, new Uint8Array(4 * MIB)],
+  ['text', 100, { nested: ['x'.repeat(4 * MIB)] }],
+] as const)(
+  'a buffer that is full of %s pauses its watch, until half of it is read',
+  async ([kind, max, value]) => {
+    const { open, deliver, frames } = setUp(max);
+    const watch = open();
+    for (const revision of [1, 2, 3]) deliver(revision - 1, revision, [eventOf(revision, value)]);
+    expect(frames()).toEqual(['from 1']);
+    deliver(3, 4, [eventOf(4, value)]);
+    expect(frames()).toEqual(['unwatch']);
+    const steps = [];
+    for (let reads = 0; reads < 4; reads++) steps.push((await watch.next()).value, ...frames());
+    // Each event has some overhead, so two large ones are more than half of the buffer.
+    expect(steps).toEqual(kind === 'events' ? [1, 2, 'from 5', 3, 4] : [1, 2, 3, 'from 5', 4]);
+  },
+);
+
+test('a watch skips the events that it has, and asks again for those that it has missed', async () => {
+  const { open, deliver, frames } = setUp(100);
+  const watch = open({});
+  deliver(4, 5);
+  deliver(
+    3,
+    6,
+    [4, 5, 6].map((revision) => eventOf(revision)),
+  );
+  deliver(3, 4);
+  deliver(7, 8);
+  expect(frames()).toEqual(['from undefined', 'unwatch', 'from 7']);
+  expect(await watch.take()).toEqual({ events: [5, 6], revision: 6 });
+});
+
+test('take waits for a revision, also for one without events, and resumes a paused watch', async () => {
+  const { open, deliver, frames, watches } = setUp(1);
+  const watch = open();
+  const progress = watch.take();
+  deliver(0, 2, []);
+  expect(await progress).toEqual({ events: [], revision: 2 });
+  deliver(2, 3);
+  expect(await watch.take()).toEqual({ events: [3], revision: 3 });
+  expect(frames()).toEqual(['from 1', 'unwatch', 'from 4']);
+  const last = watch.take();
+  watches.close();
+  expect([await last, frames()]).toEqual([undefined, ['unwatch']]);
+});
+
+test('a close ends all waiting readers, and a later watch fails', async () => {
+  const { open, watches } = setUp();
+  const watch = open();
+  const readers = [watch.next(), watch.next()];
+  watches.close();
+  expect([await Promise.all(readers), watches.size]).toEqual([[DONE, DONE], 0]);
+  await expect(open().next()).rejects.toMatchObject({ code: 'CLOSED' });
+});
+
+test('a failure follows the buffered events, and reaches one reader', async () => {
+  const { open, deliver, watches } = setUp();
+  const [awaited, buffered] = [open(), open()];
+  deliver(0, 1);
+  const readers = [awaited.next(), awaited.next(), buffered.next()];
+  watches.fail(new StoreError('DENIED', 'no'));
+  readers.push(awaited.next(), buffered.next(), buffered.next());
+  const outcomes = readers.map((reader) =>
+    reader.then(
+      ({ value }) => value,
+      ({ code }) => code,
+    ),
+  );
+  expect(await Promise.all(outcomes)).toEqual(['DENIED', undefined, 1, undefined, 'DENIED', undefined]);
+  expect(watches.size).toBe(0);
+});
+
+test('only a watch that starts beyond the next revision of the store fails', async () => {
+  const { open } = setUp();
+  const all = [11, 12, 11, 13].map((fromRevision) => open({ fromRevision }));
+  await nextTurn();
+  expect(all.map(({ isEnded }) => isEnded)).toEqual([false, true, false, true]);
+});
+
+test('the size of events counts their keys, and the text and bytes at any depth', () => {
+  const bytesOf = (value: unknown): number => new EventBatch([eventOf(1, value)]).bytes;
+  const empty = bytesOf(null);
+  const values = [7, 'abc', new Uint8Array(3), { list: ['a', { bytes: new Uint8Array(2) }], none: null }];
+  expect(values.map((value) => bytesOf(value) - empty)).toEqual([0, 3, 3, 3]);
+  expect(new EventBatch([eventOf(1), { ...eventOf(2), key: 'abc' }]).bytes).toBe(2 * empty + 2);
+});
