@@ -69,7 +69,7 @@ const withAuth = (mode: string): readonly Command[] => [
 
 /** What may concern a put besides its key's record. The last test fails if a put uses records that none of these writes. */
 const CONDITIONS: Readonly<Record<string, readonly Command[]>> = {
-  'a kept prefix': [['kvorum-past', { kind: 'keep-prefix', prefix: 'a/', revisionsMax: 3 }]],
+  'a kept prefix': [['kvorum-past', { kind: 'keep-prefix', prefix: 'a/', revisionsMax: 1_000 }]],
   'a quota': [['kvorum-quota', { kind: 'limit-keys', prefix: 'a/', keysMax: 16, bytesMax: 30_000 }]],
   'an import': [['kvorum-past', { kind: 'begin-import', source: 'etcd', revision: 1 }]],
   'a lock': [['kvorum-lock', { kind: 'acquire', name: 'lock', lease: LEASE, request: 1, holders: 1 }]],
