@@ -6,6 +6,7 @@ import type { ClientSettings } from '../../../src/client/options.ts';
 import type { StoreEvent } from '../../../src/core/machine/framework/command.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { ClientFrame } from '../../../src/wire/frames.ts';
+import { until } from '../../support/until.ts';
 
 const MIB = 1_024 * 1_024;
 const DONE = { done: true, value: undefined };
@@ -28,7 +29,7 @@ function setUp(watchBufferMax = 4) {
     leader: { send },
     current: { send },
     open: () => undefined,
-    markUnavailable: () => undefined,
+    markUnavailable: () => void sent.push('unavailable'),
   };
   const settings = { watchBufferMax, backoffMinMs: 1, backoffMaxMs: 1 } as ClientSettings;
   let request = 0;
@@ -124,6 +125,19 @@ test('a failure follows the buffered events, and reaches one reader', async () =
   );
   expect(await Promise.all(outcomes)).toEqual(['DENIED', undefined, 1, undefined, 'DENIED', undefined]);
   expect(watches.size).toBe(0);
+});
+
+test.for([
+  ['NOT_LEADER', ['unavailable', 'from 1']],
+  ['TOO_BUSY', ['from 1']],
+] as const)('after %s, a watch resumes with %j', async ([code, expected]) => {
+  const { open, watches, frames } = setUp();
+  open();
+  frames();
+  watches.onEnded(1, code, '');
+  const sent: string[] = [];
+  await until('the watch resumes', () => sent.push(...frames()) > 0 && sent.includes('from 1'));
+  expect(sent).toEqual(expected);
 });
 
 test('only a watch that starts beyond the next revision of the store fails', async () => {

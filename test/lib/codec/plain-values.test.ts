@@ -65,6 +65,13 @@ test('the longest byte array with a two-byte length stays on the fast path', () 
   for (const reader of [copying, viewing]) expectSame(reader.read(packr.encode(value)), value);
 });
 
+test("a value that crosses the end of the encoder's buffer is left to msgpackr", () => {
+  const filler = Array.from({ length: 4 * 1024 - 13 }, () => new Uint8Array(1024));
+  for (const tail of [Array.from({ length: 1_000 }, () => 0.5), 'x'.repeat(9_000), new Uint8Array(9_000)])
+    expect(writePlain([filler, tail])?.length).toBeUndefined();
+  expect(writePlain([filler, 'x'])).toHaveLength(packr.encode([filler, 'x']).length);
+});
+
 test('short texts of two-byte characters are encoded exactly as by msgpackr', async () => {
   const unit = fc.oneof(fc.nat(0x7f), fc.nat(0x7ff)).map((code) => String.fromCharCode(code));
   await fc.assert(

@@ -212,6 +212,14 @@ test.for(Object.entries(SETTINGS))(
   },
 );
 
+test.for([
+  [[], false],
+  [['an audit log'], true],
+] as const)('with the conditions %j, whether puts are audited is %s', ([conditions, isAudited]) => {
+  const { seen } = observe({ conditions, puts: PUTS.slice(0, 1) }, (put) => ['kv', put]);
+  expect(seen.length > RECORDS.length).toBe(isAudited);
+});
+
 test('each space that a put uses on any path has records in the comparison', () => {
   const setting = {
     conditions: NAMES.filter((name) => name !== 'permissions'),
