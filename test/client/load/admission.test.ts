@@ -32,7 +32,11 @@ test('a call that is too late for a reply is refused, unless it is a retry, a re
   const isRefused = (call: Call, { leaderMs = 0, nowMs = 4_950 } = {}) => {
     const admission = new Admission(clientSettings({ endpoints: '127.0.0.1:1' }));
     admission.update(BUSY, leaderMs);
-    admission.onReply(putAt(nowMs - 100), nowMs);
+    for (const sentMs of [nowMs - 200, nowMs - 100]) {
+      const earlier = putAt(sentMs);
+      admission.onSent(earlier, sentMs);
+      admission.onReply(earlier, sentMs + 100);
+    }
     return admission.refuseByWait(call, new Queue(), nowMs)?.code === 'TOO_BUSY';
   };
   const renewal = { ...putAt(0), machine: QUEUES, body: { kind: 'extend' } };

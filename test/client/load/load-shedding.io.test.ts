@@ -32,6 +32,15 @@ test('a burst may use its whole timeout, and a longer one has no unknown outcome
   expect(unknowns(first)).toBe(0);
 });
 
+test.for([
+  { pauses: [{ of: 'application', atMs: 300, forMs: 2_700 }] },
+  { stall: { atMs: 300, forMs: 100, syncMs: 2_700 }, electionMs: 10_000 },
+] as const)('one slow round trip does not shed a burst that still has enough time (%j)', async (delay) => {
+  const { first, durationMs } = await run([{ shape: 'burst', count: 150 }], {}, delay);
+  expect(failures(first)).toEqual([]);
+  expect(durationMs).toBeGreaterThan(3_000);
+});
+
 test('a lasting overload is shed before its first timeout, keeps its goodput, and ends with the load', async () => {
   const { first, last } = await run([FLOOD, { shape: 'burst', count: 500, atMs: 21_500 + HALF_TIMEOUT_MS }]);
   expect(failures(first)[0]).toMatchObject({ code: 'TOO_BUSY' });
