@@ -152,6 +152,12 @@ async function first<Item>(items: AsyncIterable<Item>): Promise<Item | undefined
   return undefined;
 }
 
+test('an invalid key fails the iteration of its history, and not the call', async () => {
+  await using client = memoryStore();
+  for (const changes of [client.past.history(''), client.past.revisions(undefined as never)])
+    await expect(changes.next()).rejects.toMatchObject({ code: 'KEY_INVALID' });
+});
+
 test.each(Object.entries(NAMERS))('%s uses the bytes that it was called with', async (name, call) => {
   await using client = memoryStore();
   const { kv, past } = client;
