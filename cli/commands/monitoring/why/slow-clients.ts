@@ -116,7 +116,9 @@ function rankByBytes(nodes: readonly CostsOfNode[]): readonly NodeRow[] {
 
 /** Adds up each node's clients with the same name and user, such as the instances of a service. The costliest sum is first. */
 function sumByName(rows: readonly NodeRow[]): readonly NodeRow[] {
-  const groups = Map.groupBy(rows, ({ nodeId, client, user }) => JSON.stringify([nodeId, client, user]));
+  const groups = Map.groupBy(rows, ({ nodeId, source, client, user }) =>
+    JSON.stringify([nodeId, source, client, user]),
+  );
   return [...groups.values()]
     .flatMap((group) =>
       group.slice(0, 1).map((first) => ({

@@ -70,6 +70,14 @@ test('`why slow` names the narrowest group of clients that takes much time', () 
   ]);
 });
 
+test("`why slow` does not add the cluster's maintenance to the load of other users", () => {
+  const rows: CostRow[] = [
+    { source: 'maintenance', share: 0.12, mostly: 'tick' },
+    { source: 'hidden', share: 0.1, latencyMs: 90, mostly: 'kv put' },
+  ];
+  expect(explain(rows).answer).toMatch(/^Some requests are slow/);
+});
+
 test('`why slow` blames no group while requests are fast', () => {
   const fast = clients(() => ({ latencyMs: 1, writtenBytesPerSecond: MIB }));
   expect(explain(fast, [{ user: 'app' }]).answer).toMatch(/^No client/);
