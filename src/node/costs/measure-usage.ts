@@ -28,6 +28,8 @@ import type { DataViewer } from './data-viewer.ts';
 
 /** Number of records in one step, which takes about a millisecond. */
 const STEP_RECORDS = 1_000;
+/** Size of the history's records in one step. With much smaller steps, a busy node compacts records before they are read. */
+const STEP_HISTORY_BYTES = 128 * 1_024;
 /** Maximum number of named rows of each kind. */
 const NAMED_MAX = 100;
 /** Maximum number of prefixes that are added up at once in the history, where they come in any order. */
@@ -97,7 +99,6 @@ function* measureAll(
   const keys = yield* measureKeys(tree, undefined, viewer);
   const collections = yield* rankCollections(tree.space(COLLECTIONS));
   const queues = yield* rankQueues(tree.space(QUEUES));
-  const history = yield* rankHistory(tree);
   // From here on, all sizes are those of one moment. Reading the total first flushes the write buffers.
   const { bytes: totalBytes } = tree;
   const bytesOf = (...spaces: readonly string[]): number =>
@@ -105,14 +106,17 @@ function* measureAll(
   const bySpace: readonly UsageRow[] = [
     ...withinBytes(collections.toRows('collection', () => viewer.mayAudit, bytesOf(COLLECTIONS))),
     ...withinBytes(queues.toRows('queue', () => viewer.mayAudit, bytesOf(QUEUES))),
-    ...withinBytes(
-      history.toRows('history', (name) => viewer.mayAudit || viewer.mayRead(name), historyBytes(tree)),
-    ),
     { kind: 'kept-history', bytes: bytesOf(KEPT, KEPT_VERSIONS) },
     { kind: 'shop', bytes: bytesOf(SHOP) },
     ...machines.map((name) => ({ kind: 'machine' as const, name, bytes: bytesOf(name) })),
   ];
-  return [...keys, ...bySpace, { kind: 'other', bytes: totalBytes - bytesOf(KV) - sumOf(bySpace, 'bytes') }];
+  const allHistoryBytes = historyBytes(tree);
+  const otherBytes = totalBytes - bytesOf(KV) - sumOf(bySpace, 'bytes') - allHistoryBytes;
+  // The history comes last, so that it is divided up to the same revision at which its size was read.
+  const history = yield* rankHistory(tree);
+  const isVisible = (name: string): boolean => viewer.mayAudit || viewer.mayRead(name);
+  const historyRows = withinBytes(history.toRows('history', isVisible, allHistoryBytes));
+  return [...keys, ...bySpace, ...historyRows, { kind: 'other', bytes: otherBytes }];
 }
 
 /** The keys of one level are contiguous, so only the current level needs a tally, however many there are. */
@@ -182,7 +186,8 @@ function* rankHistory(tree: RecordTree): Steps<Ranking> {
   };
   // Later records are left out, so that a stream of writes cannot prolong the measurement.
   const end = orderedKey(readRootState(tree).revision + 1);
-  for (let from = ''; ; yield) {
+  let stepBytes = 0;
+  for (let from = ''; ;) {
     const [entry] = tree.space(HISTORY).range<HistoryRecord>(from, end, { limit: 1 });
     if (entry === undefined) break;
     from = `${entry[0]}\0`;
@@ -192,6 +197,10 @@ function* rankHistory(tree: RecordTree): Steps<Ranking> {
       tally.count++;
       if (at % STEP_RECORDS === STEP_RECORDS - 1) yield;
     }
+    stepBytes += sizeOf(entry[1]);
+    if (stepBytes < STEP_HISTORY_BYTES) continue;
+    stepBytes = 0;
+    yield;
   }
   yield* scanSizes(tree.space(DELETED_RECORDS), '', (key) => {
     const tally = tallyOf(key.slice(ORDERED_KEY_LENGTH));

@@ -69,3 +69,17 @@ test('the history shows the prefixes whose values were replaced or deleted, to t
     largest[1],
   ]);
 });
+
+test('writes during a measurement do not count as other changes, and a long history takes few steps', () => {
+  const store = new Store([createKv()]).upgrade();
+  const put = (bytes: number) => store.run('kv', { kind: 'put', key: 'hot/a', value: new Uint8Array(bytes) });
+  for (let at = 0; at < 5_000; at++) put(200);
+  const steps = measureUsage(store.tree, { prefix: undefined, machines: [] }, VIEWER);
+  let count = 0;
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next(), count++) put(200_000);
+  const [largest, rest] = step.value.rows.filter(({ kind }) => kind === 'history');
+  expect(largest?.name).toBe('hot/');
+  expect(rest?.bytes ?? 0).toBeLessThan(200_000);
+  expect(count).toBeLessThan(20);
+});
