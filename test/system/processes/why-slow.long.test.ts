@@ -34,10 +34,10 @@ async function whySlow(...flags: string[]): Promise<{ readonly answer: string; r
   return JSON.parse(stdout) as { answer: string };
 }
 
-function untilFinding(pattern: RegExp): ReturnType<typeof whySlow> {
-  return until(String(pattern), async () => {
-    const finding = await whySlow();
-    return pattern.test(finding.answer) && finding;
+function untilFinding(pattern: RegExp, advice = ''): Promise<unknown> {
+  return until(`${String(pattern)} ${advice}`, async () => {
+    const { answer, next = '' } = await whySlow();
+    return pattern.test(answer) && next.includes(advice);
   });
 }
 
@@ -59,10 +59,11 @@ test.each(['directly', 'through a follower'])(
     await using _light = repeat(1, () => web.kv.put('probe', 'x'));
     {
       await using _heavy = repeat(3, () => report.txn().do(CLICKS).commit());
-      const { next } = await untilFinding(
+      // While the nodes warm up, the requests may be too few for a quota.
+      await untilFinding(
         /^The client "report" \(anonymous at 127\.0\.0\.1\) takes .* txn clicks\/\./,
+        'npx kvorum quota user',
       );
-      expect(next).toContain('npx kvorum quota user');
       expect((await whySlow('--threshold=10s')).answer).not.toContain('report');
     }
     expect((await whySlow()).answer).not.toContain('report');
