@@ -42,7 +42,7 @@ function addLockListCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, { json, limit }: DataFlags & LimitFlag) => {
     const held = await client.locks.list(call);
     const locks = held.slice(0, limit);
-    const unownedShards = (await findUnownedShards(client.kv, held, call)).slice(0, limit);
+    const unownedShards = (await findUnownedShards(client, held, call)).slice(0, limit);
     if (json === true) printJson({ locks, ...(unownedShards.length > 0 && { unownedShards }) });
     else printLocks(locks, unownedShards);
   });

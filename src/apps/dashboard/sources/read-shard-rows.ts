@@ -8,7 +8,7 @@ import type { ShardRow } from './instances-data.ts';
 
 /** Reads the owners of all shards, and the shards without one. A viewer who may not list locks gets no rows. */
 export async function readShardRows(
-  { locks, kv }: Client,
+  { locks, kv, auth }: Client,
   signal: AbortSignal,
 ): Promise<readonly ShardRow[]> {
   const call = { signal, consistency: 'stale', timeoutMs: DASHBOARD_LIMITS.responseTimeoutMs } as const;
@@ -27,7 +27,7 @@ export async function readShardRows(
     const row = { name: parsed.name, owner: `${holder.program} on ${holder.host}` };
     owned.getOrInsert(JSON.stringify(row), { ...row, shards: [] }).shards.push(parsed.shard);
   }
-  const unowned = await findUnownedShards(kv, held, call);
+  const unowned = await findUnownedShards({ kv, auth }, held, call);
   return [
     ...unowned.map((group) => ({ ...group, owner: 'no owner', health: 'warning' as const })),
     ...[...owned.values()]

@@ -1,3 +1,5 @@
+import type { AuthClient } from '../../auth/auth-client.ts';
+import { binaryText } from '../../bytes.ts';
 import { ifAllowed } from '../../if-allowed.ts';
 import type { KvClient } from '../../kv/kv-client.ts';
 import type { ReadOptions } from '../../options.ts';
@@ -13,13 +15,12 @@ export interface UnownedShards {
 }
 
 /**
- * Finds the shards without an owner, sorted by name. It omits a group whose assignment the caller may not read. Finding a
- * group without any owner needs the permission to read `shards/`.
+ * Finds the shards without an owner, sorted by name. It omits a group whose assignment the caller may not read.
  *
  * @param held - all held locks
  */
 export async function findUnownedShards(
-  kv: KvClient,
+  { kv, auth }: { readonly kv: KvClient; readonly auth: AuthClient },
   held: readonly { readonly name: string }[],
   call: ReadOptions,
 ): Promise<readonly UnownedShards[]> {
@@ -27,7 +28,9 @@ export async function findUnownedShards(
     held.flatMap(({ name }) => ShardGroup.parseLockName(name) ?? []),
     ({ name }) => name,
   );
-  const names = new Set([...owned.keys(), ...((await ifAllowed(listGroupNames(kv, call))) ?? [])]);
+  const levels = (await ifAllowed(listLevels(kv, call))) ?? (await permittedLevels(auth));
+  const listed = levels.flatMap((level) => ShardGroup.parseLockName(`${level}0`)?.name ?? []);
+  const names = new Set([...owned.keys(), ...listed]);
   const groups = [...names].sort().map(async (name) => {
     const entry = await ifAllowed(kv.get(new ShardGroup(name, 0).assignmentKey, call));
     const taken = new Set(owned.get(name)?.map(({ shard }) => shard));
@@ -48,9 +51,15 @@ export function formatShards(shards: readonly number[]): string {
   return ranges.map(({ from, to }) => (from === to ? from : `${from}-${to}`)).join(', ');
 }
 
-async function listGroupNames(kv: KvClient, call: ReadOptions): Promise<readonly string[]> {
+async function listLevels(kv: KvClient, call: ReadOptions): Promise<readonly string[]> {
   const levels: string[] = [];
   for await (const { key } of kv.list(SHARDS_PREFIX, { ...call, keysOnly: true }))
     if (levels.push(key) === SHARD_GROUPS_MAX) break;
-  return levels.flatMap((level) => ShardGroup.parseLockName(`${level}0`)?.name ?? []);
+  return levels;
+}
+
+/** A caller who may not list all groups finds its own among the prefixes of its permissions. */
+async function permittedLevels(auth: AuthClient): Promise<readonly string[]> {
+  const permissions = (await auth.enforcedPermissions()) ?? [];
+  return permissions.flatMap(({ machine, from }) => (machine === 'kv' ? binaryText(from) : []));
 }

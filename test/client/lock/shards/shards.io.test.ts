@@ -128,6 +128,7 @@ test('`lock list` and the dashboard show shards without an owner to those who ma
   await using guarded = await GuardedCluster.start(1, {
     member: [own('kv'), own('kvorum-lock')],
     viewer: read('lock', 'kv:shards/'),
+    groupViewer: read('lock', 'kv:shards/tenants/'),
     stranger: read('lock'),
   });
   const endpoints = [guarded.cluster.address(1)];
@@ -147,6 +148,7 @@ test('`lock list` and the dashboard show shards without an owner to those who ma
     expect.stringMatching(/^shards\/tenants\/\{0-3\} +\(no owner\)/m),
     [{ name: 'tenants', owner: 'no owner', health: 'warning', shards: '4: 0-3' }],
   ]);
+  expect(await shownTo('groupViewer')).toEqual(await shownTo('viewer'));
   expect(await shownTo('stranger')).toEqual([expect.not.stringContaining('tenants'), []]);
   await using _held = await member.locks.mutex('shards/tenants/1').lock();
   expect((await shownTo('viewer'))[1]).toMatchObject([
