@@ -196,7 +196,12 @@ test('a drain outlasts an expired registration, until `drain --undo` ends it', a
     await registration.sendHeartbeat();
     return (await registry.lookup('api'))[0]?.status;
   };
+  const watch = start(['service', 'watch', 'api'], { endpoints });
+  await until('the watch', () => cluster.node(1).watches === 1);
   expect(await statusAfterExpiry()).toBe('draining');
+  await until('the return', () => /^REGISTER api\/one .* \(draining\)$/m.test(watch.stdout()));
+  watch.process.kill('SIGINT');
+  await watch.ended;
   const undo = async () =>
     expect(await run(['service', 'drain', 'api', 'one', '--undo'], { endpoints })).toMatchObject({
       status: 0,
