@@ -13,7 +13,7 @@ const { mutantProbes, mutantDirectory } = globalThis as unknown as {
   readonly mutantDirectory: string;
 };
 
-// Shrinking can take minutes, and nobody reads the result.
+// Shrinking can take minutes, and the runner needs only the failure.
 fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
 mutantProbes.reset();
 append({ started: expect.getState().testPath!, pid: process.pid });
