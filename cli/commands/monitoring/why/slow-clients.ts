@@ -99,17 +99,19 @@ export function describeClients(nodes: readonly CostsOfNode[], slowMs: number): 
   return [...new Map(rows.map((row) => [`${nameOf(row)} at n${row.nodeId}`, describeRow(row)]))];
 }
 
+function rowsOf(nodes: readonly CostsOfNode[]): readonly NodeRow[] {
+  return nodes.flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId })));
+}
+
 /** A follower's replicated writes repeat what the leader attributes to its clients. */
 function rankByTime(nodes: readonly CostsOfNode[]): readonly NodeRow[] {
-  return nodes
-    .flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId })))
+  return rowsOf(nodes)
     .filter(({ source, share }) => source !== 'unattributed' && source !== 'replication' && share > 0)
     .sort((one, other) => other.share - one.share);
 }
 
 function rankByBytes(nodes: readonly CostsOfNode[]): readonly NodeRow[] {
-  return nodes
-    .flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId })))
+  return rowsOf(nodes)
     .filter(({ writtenBytesPerSecond }) => writtenBytesPerSecond !== undefined)
     .sort((one, other) => (other.writtenBytesPerSecond ?? 0) - (one.writtenBytesPerSecond ?? 0));
 }

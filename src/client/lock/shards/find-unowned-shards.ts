@@ -28,7 +28,7 @@ export async function findUnownedShards(
     held.flatMap(({ name }) => ShardGroup.parseLockName(name) ?? []),
     ({ name }) => name,
   );
-  const levels = (await ifAllowed(listLevels(kv, call))) ?? (await permittedLevels(auth));
+  const levels = (await ifAllowed(listLevels(kv, call))) ?? (await permittedLevels(auth, call));
   const listed = levels.flatMap((level) => ShardGroup.parseLockName(`${level}0`)?.name ?? []);
   const names = new Set([...owned.keys(), ...listed]);
   const groups = [...names].sort().map(async (name) => {
@@ -59,7 +59,7 @@ async function listLevels(kv: KvClient, call: ReadOptions): Promise<readonly str
 }
 
 /** A caller who may not list all groups finds its own among the prefixes of its permissions. */
-async function permittedLevels(auth: AuthClient): Promise<readonly string[]> {
-  const permissions = (await auth.enforcedPermissions()) ?? [];
+async function permittedLevels(auth: AuthClient, { signal }: ReadOptions): Promise<readonly string[]> {
+  const permissions = (await auth.enforcedPermissions(signal)) ?? [];
   return permissions.flatMap(({ machine, from }) => (machine === 'kv' ? binaryText(from) : []));
 }
