@@ -3,11 +3,16 @@ import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { abortOnStop } from '../../connection/abort-on-stop.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
+import { refuseVerbAsName } from '../../input/refuse-verb-as-name.ts';
 import { refuseIfUnused } from '../../input/unused-input.ts';
 import { badUsage, notFound } from '../../output/failure.ts';
-import { print, printJson, printTable, releaseWarnings } from '../../output/output.ts';
+import { note, print, printJson, printTable, releaseWarnings } from '../../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
+
+/** Delay in ms after which a candidate reports that it is waiting. */
+const WAIT_NOTICE_DELAY_MS = 500;
 
 /** Adds `kvorum elect`, which takes part in a leader election and shows the leader. */
 export function addElectCommand(program: Command): void {
@@ -23,15 +28,12 @@ interface LeadFlags extends DataFlags {
   readonly watch?: boolean;
 }
 
-/**
- * Adds `kvorum elect NAME`, short for `kvorum elect lead NAME`. The long form is needed only if NAME is also the name
- * of a subcommand.
- */
+/** Adds `kvorum elect NAME VALUE`. The long form `elect lead NAME` accepts any name, and needs no value. */
 function addLeadCommand(parent: Command): void {
   const command = dataCommand(
     parent,
     'lead <name> [value]',
-    'Campaign for leadership, and hold it until Ctrl-C or SIGTERM; `elect NAME` is short for this',
+    'Campaign for leadership, and hold it until Ctrl-C or SIGTERM; `elect NAME VALUE` is short for this',
     [
       'npx kvorum elect scheduler 10.0.0.7:80',
       'npx kvorum elect scheduler --watch         # prints each leader',
@@ -46,12 +48,24 @@ function addLeadCommand(parent: Command): void {
       }),
     )
     .action((name: string, value: string | undefined, flags: LeadFlags) => {
+      if (flags.watch !== true && value === undefined && context().args[1] !== command.name())
+        throw badUsage(
+          'give the value with which to campaign, such as an address. To see the leader, use `npx kvorum elect show NAME`, or add --watch',
+        );
       if (flags.watch !== true) return lead(name, value ?? '', flags);
       if (value !== undefined)
         throw badUsage('the value has no effect with --watch, which does not campaign');
       return watch(name, flags);
     });
   refuseIfUnused<LeadFlags>(command, 'with --watch', ['--ttl'], (flags) => flags.watch === true);
+  const lines = {
+    list: 'elect list',
+    show: 'elect show NAME',
+    watch: 'elect NAME --watch',
+    release: 'elect break NAME',
+    acquire: 'elect NAME VALUE',
+  };
+  refuseVerbAsName(parent, command, lines, (flags) => flags.includes('--watch'));
 }
 
 function watch(name: string, flags: LeadFlags): Promise<void> {
@@ -70,7 +84,9 @@ function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
     const { signal } = abortOnStop(client);
     await client.ready({ ...call, signal });
     releaseWarnings();
-    await using led = await client.locks.election(name).campaign(value, { signal, ttlMs: flags.ttl });
+    const notice = setTimeout(note, WAIT_NOTICE_DELAY_MS, `waiting to lead ${JSON.stringify(name)}`);
+    const campaign = client.locks.election(name).campaign(value, { signal, ttlMs: flags.ttl });
+    await using led = await campaign.finally(() => clearTimeout(notice));
     if (flags.json === true) printJson({ name, token: led.token });
     else print(`leading token=${led.token}`);
     await new Promise<void>((resolve, reject) => {
@@ -92,7 +108,7 @@ function addListCommand(parent: Command): void {
   addLimitFlag(command);
   onCluster(command, async ({ client, call }, { json, limit }: DataFlags & LimitFlag) => {
     const elections = (await client.locks.elections(call)).slice(0, limit);
-    if (json === true) for (const election of elections) printJson(leaderOf(election));
+    if (json === true) printJson({ elections: elections.map(leaderOf) });
     else printLeaders(elections);
   });
 }

@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
-import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
+import { HOLDERS_MAX, LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { checkArguments } from '../../../../src/lib/platform/programs.ts';
 import { programConnection, connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
+import { parsePause, parseTime, timeOption, wholeParser } from '../../../input/parsers.ts';
+import { refuseVerbAsName } from '../../../input/refuse-verb-as-name.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../../output/failure.ts';
 import { note, releaseWarnings } from '../../../output/output.ts';
@@ -17,12 +18,13 @@ const GRACE_TTL_FRACTION = 0.05;
 interface HoldFlags extends DataFlags {
   readonly ttl: number;
   readonly wait?: number;
+  readonly permits?: number;
 }
 
-/** Adds `kvorum lock NAME -- COMMAND`. The long form `lock hold NAME` is needed only if NAME is also a subcommand. */
+/** Adds `kvorum lock NAME -- COMMAND`. The long form `lock hold NAME` accepts any name, also that of a subcommand. */
 export function addLockHoldCommand(parent: Command): void {
   const summary = 'Run a command while holding a lock; `lock NAME -- COMMAND` is short for this';
-  dataCommand(
+  const command = dataCommand(
     parent,
     'hold <name> <command...>',
     summary,
@@ -30,10 +32,16 @@ export function addLockHoldCommand(parent: Command): void {
       'npx kvorum lock backup -- ./backup.sh',
       'npx kvorum lock backup --wait 10s -- ./backup.sh   # gives up after 10 seconds',
       'npx kvorum lock backup --wait 0s -- ./backup.sh    # exits at once if the lock is held',
+      'npx kvorum lock builds --permits 3 -- make         # at most three run at once',
     ],
     { isDefault: true },
   )
     .option('--wait <time>', 'how long to wait for the lock (default: until it is free)', parsePause)
+    .option(
+      '--permits <count>',
+      'take one permit of a semaphore with this many; the smallest count among the holders applies (default: 1)',
+      wholeParser(1, HOLDERS_MAX),
+    )
     .addOption(
       timeOption('--ttl <time>', 'if this host dies, the next waiter gets the lock after this time', {
         parse: parseTime,
@@ -41,6 +49,13 @@ export function addLockHoldCommand(parent: Command): void {
       }),
     )
     .action((name: string, args: readonly string[], flags: HoldFlags) => runLocked(name, args, flags));
+  refuseVerbAsName(parent, command, {
+    list: 'lock list',
+    show: 'lock show NAME',
+    watch: 'lock show NAME',
+    release: 'lock break NAME',
+    acquire: 'lock NAME -- COMMAND',
+  });
 }
 
 function lockTakenError(name: string): CommandFailure {
@@ -54,7 +69,7 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
     await client.ready(call);
     const parent = connectedParent(programConnection(flags));
     if (flags.wait === undefined) releaseWarnings();
-    const mutex = client.locks.mutex(name);
+    const semaphore = client.locks.semaphore(name, flags.permits ?? 1);
     const lockOptions = {
       signal,
       ttlMs: flags.ttl,
@@ -62,8 +77,11 @@ function runLocked(name: string, args: readonly string[], flags: HoldFlags): Pro
     };
     await using lock =
       flags.wait === 0
-        ? await mutex.tryLock({ ...lockOptions, ...call })
-        : await mutex.lock({ ...lockOptions, ...(flags.wait !== undefined && { timeoutMs: flags.wait }) });
+        ? await semaphore.tryAcquire({ ...lockOptions, ...call })
+        : await semaphore.acquire({
+            ...lockOptions,
+            ...(flags.wait !== undefined && { timeoutMs: flags.wait }),
+          });
     if (lock === undefined) throw lockTakenError(name);
     const environment = { KVORUM_LOCK: name, KVORUM_LOCK_TOKEN: String(lock.token) };
     // Install the handler before spawning: the child may start, and a signal arrive, before this process runs again.
