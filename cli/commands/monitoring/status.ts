@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Alert } from '../../../src/client/alerts/alerts-client.ts';
 import { silencesOf } from '../../../src/client/alerts/silences-of.ts';
 import {
@@ -8,6 +8,7 @@ import {
   isCatchingUp,
   PROBLEMS,
 } from '../../../src/client/cluster/cluster-state.ts';
+import { addressesIn } from '../../../src/client/target/resolve-target.ts';
 import { STATE_LIMIT_CAUSES, type StateLimitCause } from '../../../src/core/machine/framework/limits.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
@@ -29,6 +30,13 @@ import { formatTime, note, printJson, printTable } from '../../output/output.ts'
 import { findNodeByName, inspectCluster } from '../../shared/inspect-cluster.ts';
 import { describeMachine, summarizeMachines } from '../apps/machine/describe-machines.ts';
 import { spareNotes } from '../clusters/member/spare-notes.ts';
+import { checkEndpoints, checkResponse, type EndpointCheck } from './check-endpoints.ts';
+
+/** The translation of etcdctl's `endpoint health` and `endpoint status` sets the further flags. */
+interface StatusFlags extends DataFlags {
+  readonly endpointCheck?: EndpointCheck['check'];
+  readonly cluster?: boolean;
+}
 
 interface OpenAlert extends Pick<Alert, 'id' | 'name' | 'subject' | 'severity' | 'text' | 'sinceWallMs'> {
   readonly silenced: boolean;
@@ -61,8 +69,11 @@ export function addStatusCommand(parent: Command): void {
     'npx kvorum status',
     'npx kvorum status n2',
     'npx kvorum status --json',
-  ]).argument('[node]', `only this node: ${NODE_FORMS}`, parseNode);
-  onCluster(command, async ({ client, call }, node: string | undefined, flags: DataFlags) => {
+  ])
+    .argument('[node]', `only this node, which must respond: ${NODE_FORMS}`, parseNode)
+    .addOption(new Option('--endpoint-check <kind>').choices(['status', 'health']).hideHelp())
+    .addOption(new Option('--cluster').hideHelp());
+  onCluster(command, async ({ client, call }, node: string | undefined, flags: StatusFlags) => {
     const { source, reason } = flags.target;
     const found = await inspectCluster({ client, call });
     const state = onlyNode(node, source === 'default' ? withoutUnknownEndpoints(found) : found);
@@ -89,6 +100,10 @@ export function addStatusCommand(parent: Command): void {
       for (const line of alertNotes(alerts)) note(line);
     }
     if (state.fault !== undefined) throw state.fault;
+    if (node !== undefined) state.nodes.forEach(checkResponse);
+    const { endpointCheck: check, cluster = false } = flags;
+    const endpoints = cluster ? undefined : addressesIn(flags.endpoints);
+    if (check !== undefined) checkEndpoints(state, { check, endpoints });
   });
 }
 

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
 import type { MemberList } from '../../../../src/client/members-client.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
@@ -20,9 +20,12 @@ export function addListMembersCommand(parent: Command): void {
   const command = dataCommand(parent, 'list', 'List the members and their replication progress', [
     'npx kvorum member list',
     'npx kvorum member list --json',
-  ]).alias('ls');
-  onCluster(command, async (cli, flags: DataFlags) => {
-    const list = await listMembers(cli);
+  ])
+    .alias('ls')
+    // For the translated commands of consul, which fail without a leader.
+    .addOption(new Option('--needs-leader').hideHelp());
+  onCluster(command, async (cli, flags: DataFlags & { readonly needsLeader?: boolean }) => {
+    const list = await (flags.needsLeader === true ? cli.client.members.list(cli.call) : listMembers(cli));
     const consistency = list.nodeId === list.leader ? 'linearizable' : 'stale';
     const call = { ...cli.call, consistency } as const;
     // The members are listed even if the spares and maintenance modes cannot be read, as without the permission.
