@@ -8,14 +8,13 @@ import {
   programConnection,
   type ProgramConnection,
 } from '../connection/connected-parent.ts';
-import type { DataFlags } from '../connection/data-command.ts';
 import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { badUsage, reportFailure } from '../output/failure.ts';
 import { note } from '../output/output.ts';
 import { bursts } from './bursts.ts';
 import { readRevision } from './read-revision.ts';
-import { streamEvents, type WatchEventHandler } from './watch-stream.ts';
+import { streamEvents, type StreamFlags, type WatchEventHandler } from './watch-stream.ts';
 
 /** The input of one run of the program. */
 export interface ProgramInput {
@@ -26,7 +25,7 @@ export interface ProgramInput {
   readonly value?: Uint8Array | undefined;
 }
 
-interface BurstFlags extends DataFlags {
+interface BurstFlags extends StreamFlags {
   readonly fromRev?: number;
   readonly withState?: boolean;
   /** Number of runs after which the command exits. */

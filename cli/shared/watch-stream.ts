@@ -1,8 +1,17 @@
 import type { Client } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
+import { StoreError } from '../../src/lib/base/errors.ts';
+import { AbortScope } from '../../src/lib/process/abort-scope.ts';
+import { durationText } from '../../src/lib/text/duration.ts';
 import { type DataFlags, withClient } from '../connection/data-command.ts';
 import { context } from '../context.ts';
 import { note, releaseWarnings } from '../output/output.ts';
+
+/** Flags of a command that follows events. */
+export interface StreamFlags extends DataFlags {
+  /** Time in ms after which the command fails with TIMEOUT. A handler that has begun may finish. */
+  readonly wait?: number;
+}
 
 /** Prints or handles an event. Returning an exit status stops the watch. */
 export type WatchEventHandler<Event> = (
@@ -18,7 +27,7 @@ export type OpenWatch<Event> = (client: Client, signal: AbortSignal) => AsyncIte
  * lost, the watch reports that and waits indefinitely for the cluster.
  */
 export function streamEvents<Event>(
-  flags: DataFlags,
+  flags: StreamFlags,
   open: OpenWatch<Event>,
   take: WatchEventHandler<Event>,
 ): Promise<void> {
@@ -26,17 +35,27 @@ export function streamEvents<Event>(
   return withClient(
     flags,
     async ({ client, call, signal }) => {
-      const events = open(client, signal);
-      await client.ready(call);
-      releaseWarnings();
-      reporter.begin();
-      if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
-      for await (const event of events) {
-        const status = await take(event, signal);
-        if (status === undefined) continue;
-        context().setExitStatus(status);
-        return;
+      const { wait: waitMs = Infinity } = flags;
+      using waiting = new AbortScope(signal).abortAfter(waitMs);
+      const isOver = (): boolean => waiting.signal.aborted && !signal.aborted;
+      try {
+        const events = open(client, waiting.signal);
+        await client.ready({ ...call, signal: waiting.signal });
+        releaseWarnings();
+        reporter.begin();
+        if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
+        for await (const event of events) {
+          if (isOver()) break;
+          const status = await take(event, signal);
+          if (status !== undefined) return context().setExitStatus(status);
+        }
+      } catch (error) {
+        if (!isOver()) throw error;
       }
+      if (!isOver()) return;
+      const advice = 'The watch ends successfully only once it reaches its --limit.';
+      const message = `the wait of ${durationText(waitMs)} has expired`;
+      throw new StoreError('TIMEOUT', message, { advice, outcome: 'not-applied' });
     },
     (event) => reporter.onConnection(event),
   );
