@@ -378,11 +378,24 @@ export class Queue {
   /** Deletes all dead-lettered messages. Resolves to their number. */
   async purgeFailed(options: WriteOptions = {}): Promise<number> {
     options = readOptions(arguments, { call: 'purgeFailed()', at: 0, known: WRITE_OPTIONS });
+    return this.#purge({}, options);
+  }
+
+  /**
+   * Deletes the messages that wait for a consumer, except workflow runs. Resolves to their number.
+   *
+   * @internal
+   */
+  purgeWaiting(options: WriteOptions): Promise<number> {
+    return this.#purge({ waiting: true }, options);
+  }
+
+  async #purge(which: { readonly waiting?: true }, options: WriteOptions): Promise<number> {
     const call = timeLeft(options);
     let count = 0;
     let range: DeadLetterRange | undefined;
     do {
-      const command: QueueCommand = { kind: 'purge', queue: this.#key, ...(range && { range }) };
+      const command: QueueCommand = { kind: 'purge', queue: this.#key, ...which, ...(range && { range }) };
       const purged = expectKind((await this.#machine.command(command, call())).result, 'purged');
       count += purged.count;
       range = purged.rest;

@@ -184,6 +184,7 @@ export const LOCK_CASES: readonly TurnCase[] = [
   lock.query('read', '100 holders', { name: 'lock-0' }),
   lock.query('list', '1,000 locks of 100 holders', { limit: 1_000 }),
   lock.query('shards', '1,000 locks of 100 holders', { prefix: 'lock-', from: 0, count: 1_000 }),
+  lock.query('holders', '1,000 holders', { from: '', limit: 1_000 }),
   lock.query('requests', '10,000 locks', (copy) => ({ lease: padded(copy) })),
   lock.command('break', '70 waiters', (copy) => ({ name: `lock-${copy}`, token: copy + 2 })),
   lease.command('revoke', '10,000 locks', (copy) => ({ id: padded(copy) })),

@@ -66,6 +66,7 @@ export const QUEUE_CASES: readonly TurnCase[] = [
     historyTtlMs: 1,
   })),
   queues.command('purge', '1,000 dead letters', of),
+  queues.command('purge', '1,000 waiting messages', (copy) => ({ ...of(copy), waiting: true })),
   task('receive one message of each queue', (client) =>
     repeat(
       COPIES,

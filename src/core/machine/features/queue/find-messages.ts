@@ -115,9 +115,9 @@ function firstMessagesIn(
   return found;
 }
 
-/** Returns the highest id in the dead-letter queue; 0 if it is empty. */
-export function lastFailedId(records: ReadRecords, queue: string): number {
-  const prefix = `f${lengthPrefixed(queue)}`;
+/** Returns the highest id in a queue, or in its dead-letter queue; 0 if that is empty. */
+export function lastMessageId(records: ReadRecords, state: 'any' | 'failed', queue: string): number {
+  const prefix = `${state === 'any' ? 'm' : 'f'}${lengthPrefixed(queue)}`;
   const [last] = records.range(prefix, `${prefix}\xff`, { limit: 1, reverse: true });
   return last === undefined ? 0 : fromOrderedKey(last[0].slice(prefix.length));
 }

@@ -13,7 +13,7 @@ export const RECEIVE_BYTES_MAX: number = 1_024 * 1_024;
 export const ATTEMPTS_DEFAULT = 5;
 /** Upper bound on the number of delivery attempts for a message. */
 export const ATTEMPTS_MAX = 1_000_000;
-/** One command requeues or purges at most this many dead-lettered messages. */
+/** One command requeues or purges at most this many messages. */
 export const REQUEUE_MAX = 1_000;
 /** Maximum number of queues or messages in one query result. */
 export const QUEUE_LIST_MAX = 1_000;

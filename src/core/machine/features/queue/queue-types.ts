@@ -151,7 +151,7 @@ export interface QueueReport {
   readonly handled?: Omit<QueueReceipt, 'queue'>;
 }
 
-/** Dead letters with ids above `after` and up to `upTo`. */
+/** Messages with ids above `after` and up to `upTo`. */
 export interface DeadLetterRange {
   readonly after: number;
   readonly upTo: number;
@@ -222,8 +222,13 @@ export type QueueCommand =
       /** Name of a signal. The run with this `id` discards its oldest unread one. */
       readonly dropSignal?: string;
     }
-  /** Deletes dead-lettered messages. `range` is the `rest` of the previous result. */
-  | { readonly kind: 'purge'; readonly queue: string; readonly range?: DeadLetterRange }
+  /** Deletes dead-lettered messages, or instead those that `isPurgedAsWaiting`. `range` is the `rest` of the previous result. */
+  | {
+      readonly kind: 'purge';
+      readonly queue: string;
+      readonly waiting?: boolean;
+      readonly range?: DeadLetterRange;
+    }
   | QueueConfigure
   | QueueReport
   /** Deletes a message manually. */

@@ -68,6 +68,16 @@ export function* locksAfter(
     yield [key.slice(1), fromState(row)];
 }
 
+/** Yields the holders of the locks in a range of names, sorted by name and token. */
+export function* holdersIn(
+  records: ReadRecords,
+  from: string,
+  to: string | undefined,
+): Generator<LockRequest> {
+  for (const [key] of records.range(`n${from}`, to === undefined ? 'o' : `n${to}`))
+    yield* requestsOf(records, 'h', key.slice(1));
+}
+
 /** Checks a fencing token: whether the lock is still held with this token. Used by fenced writes and transactions. */
 export function isHeld(locks: ReadRecords, { lock, token }: Fence): boolean {
   return locks.get(keyOf('h', lock, token)) !== undefined;

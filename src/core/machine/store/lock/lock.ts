@@ -12,6 +12,7 @@ import {
   countAttached,
   countLocks,
   getLock,
+  holdersIn,
   isHeld,
   type LockRequest,
   locksAfter,
@@ -121,6 +122,8 @@ function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult | St
         Iterator.from(shardLockNames(query)).map((name) => heldSummary(records, name)),
         query.count,
       );
+    case 'holders':
+      return listHolders(records, query);
     case 'requests': {
       const requests = Array.from(attachedTo(records, query.lease), ({ name, token }) => ({
         name,
@@ -137,6 +140,17 @@ function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult | St
 function* listLocks(candidates: Iterable<LockSummary | undefined>, limit: number): Steps<LockQueryResult> {
   const { items, more } = yield* page(candidates, limit);
   return { kind: 'list', locks: items, more };
+}
+
+function* listHolders(
+  records: ReadRecords,
+  { from, to, afterToken = 0, limit }: Extract<LockQuery, { kind: 'holders' }>,
+): Steps<LockQueryResult> {
+  const candidates = holdersIn(records, from, to).map(({ name, token, lease }) =>
+    name === from && token <= afterToken ? undefined : { name, token, lease },
+  );
+  const { items, more } = yield* page(candidates, limit);
+  return { kind: 'holders', locks: items, more };
 }
 
 function* summariesAfter(records: ReadRecords, after: string): Generator<LockSummary> {
