@@ -77,7 +77,7 @@ export function dataCommand(
       const target = commandTarget({ endpoints, skipsStopped });
       command.setOptionValue('target', target).setOptionValue('endpoints', target.endpoints);
     })
-    .option('--json', 'print JSON: one object, or one per line for a stream of events');
+    .option('--json');
   return addExamples(addAccessFlags(command), examples, exitStatusHelp(EXIT_MEANINGS));
 }
 

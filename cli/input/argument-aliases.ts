@@ -1,6 +1,7 @@
 /** Accepts command aliases and flag positions that users know from other tools, besides the documented syntax. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { jsonHelpOf } from '../output/json-help.ts';
 
 /** Command aliases, mapped to the command that each stands for. */
 export const COMMAND_ALIASES: Readonly<Record<string, string>> = {
@@ -117,10 +118,12 @@ export function readWords(command: Command, line: readonly string[]): readonly W
   return words;
 }
 
-/** Makes every command that has `--json` also accept `-o json` and `--quiet`. */
-export function addOutputFlags(command: Command): void {
-  for (const each of command.commands) addOutputFlags(each);
-  if (!command.options.some(({ long }) => long === '--json')) return;
+/** Gives every command that has `--json` the help for that flag, and also `-o json` and `--quiet`. */
+export function addOutputFlags(command: Command, names: readonly string[] = []): void {
+  for (const each of command.commands) addOutputFlags(each, [...names, each.name()]);
+  const json = command.options.find(({ long }) => long === '--json');
+  if (json === undefined) return;
+  json.description = jsonHelpOf(names.join(' '));
   command
     .option('-q, --quiet', 'print only data and errors')
     .addOption(new Option('-o, --output <format>').argParser(parseFormat).implies({ json: true }).hideHelp());

@@ -22,11 +22,16 @@ export interface ConfirmFlags {
 
 /** What a command is about to destroy, and the question that it asks first. */
 export interface ConfirmationPrompt {
-  /** A question such as `Delete these 3 keys?`. */
-  readonly question: string;
-  /** One line for each thing that will be deleted or changed. */
+  /** A question such as `Delete these 3 keys?`; undefined if nothing needs a confirmation. */
+  readonly question: string | undefined;
+  /** One line for each thing that will be deleted or changed. These may quote values only if there are `changes`. */
   readonly gone: readonly string[];
+  /** The same as data, for a command that writes keys, documents, messages or files. It has no values. */
+  readonly changes?: readonly Change[];
 }
+
+/** What a command would do to one key, or to a range whose keys the user may not read. */
+export type Change = { readonly action: string } & ({ readonly key: unknown } | { readonly range: object });
 
 /** Adds `--yes`, which skips the prompt, and `--dry-run`, which only shows what would be lost. */
 export function addConfirmFlags(command: Command): Command {
@@ -50,10 +55,10 @@ export async function isConfirmed(
   if (!dryRun && (yes || !canAsk())) return true;
   const loss = await look();
   if (dryRun) {
-    printDryRun(flags, loss?.gone ?? []);
+    printDryRun(flags, loss ?? { gone: [] });
     return false;
   }
-  if (loss === undefined) return true;
+  if (loss?.question === undefined) return true;
   const { question, gone } = loss;
   const shown =
     gone.length > SHOWN_MAX ? [...gone.slice(0, SHOWN_MAX), `and ${gone.length - SHOWN_MAX} more`] : gone;
@@ -113,16 +118,27 @@ function openTerminal(): WriteStream | undefined {
  *
  * @param details - further fields for `--json`
  */
-export function printDryRun({ json = false }: ConfirmFlags, gone: readonly string[], details?: object): void {
-  if (json) return printJson({ dryRun: true, gone, ...details });
+export function printDryRun(
+  { json = false }: ConfirmFlags,
+  { gone, changes }: Omit<ConfirmationPrompt, 'question'>,
+  details?: object,
+): void {
+  if (json) {
+    const deleted = changes?.flatMap((change) =>
+      change.action === 'delete' && 'key' in change ? [change.key] : [],
+    );
+    return printJson({ dryRun: true, gone: deleted ?? gone, changes, ...details });
+  }
   for (const line of gone) print(printable(line));
   note('This was a dry run: nothing was changed.');
 }
 
-/** Asks whether an import may overwrite values, given one line for each. Returns undefined if there are none. */
-export function overwritePrompt(gone: readonly string[]): ConfirmationPrompt | undefined {
-  if (gone.length === 0) return undefined;
+/** Asks whether an import may overwrite values, given one line for each. */
+export function overwritePrompt(
+  gone: readonly string[],
+  changes: readonly Change[],
+): Required<ConfirmationPrompt> {
   const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
   const question = `Overwrite ${values}? With --keep, existing keys are left unchanged.`;
-  return { question, gone: gone.toSorted() };
+  return { question: gone.length === 0 ? undefined : question, gone: gone.toSorted(), changes };
 }

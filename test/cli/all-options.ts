@@ -1,5 +1,6 @@
 import type { Argument, Command, Option } from 'commander';
 import { createProgram } from '../../cli/program.ts';
+import { tryOr } from '../../src/lib/base/try-or.ts';
 
 /** A flag or an argument, with the command that it belongs to. */
 interface CommandInput<Kind> {
@@ -32,4 +33,29 @@ function argumentsOf(command: Command, path: string): readonly CommandInput<Argu
 /** Returns the value that a flag parses from this text. */
 export function typed(option: Option | Argument, text: string): unknown {
   return option.parseArg === undefined ? text : option.parseArg(text, undefined);
+}
+
+/** Returns the commands that have no subcommands, each with its full name. */
+export function leavesOf(
+  command: Command,
+  names: readonly string[] = [],
+): readonly (readonly [string, Command])[] {
+  if (command.commands.length === 0) return [[names.join(' '), command]];
+  return command.commands.flatMap((each) => leavesOf(each, [...names, each.name()]));
+}
+
+/** Compares the output of `--json` with the command's help. Returns undefined if they agree. */
+export function findJsonError(
+  stdout: string,
+  { options }: Command,
+  args: readonly string[],
+): string | undefined {
+  const help = options.find(({ long }) => long === '--json')?.description ?? '';
+  const [, kind, flag] = /(with|without) (--[a-z-]+)/.exec(help) ?? [];
+  const hasLines = /\bline\b/.test(help) && (flag === undefined || args.includes(flag) === (kind === 'with'));
+  const texts = hasLines ? stdout.split('\n').slice(0, -1) : [stdout];
+  const isValid = texts.every((text) => tryOr(() => (JSON.parse(text), true), false));
+  return isValid
+    ? undefined
+    : `its help says "${help}", but it prints ${JSON.stringify(stdout.slice(0, 80))}`;
 }

@@ -69,7 +69,13 @@ async function migrateFile(cli: CliContext, file: string, flags: MigrateFlags): 
 }
 
 function printReports(migrations: readonly MigrationReport[], { json, dryRun = false }: MigrateFlags): void {
-  if (json === true) return printJson({ dryRun, migrations: toJson(migrations) });
+  if (json === true) {
+    const withoutValues = migrations.map(({ samples, ...report }) => ({
+      ...report,
+      ...(samples && { samples: samples.map(({ key }) => ({ key, action: 'change' })) }),
+    }));
+    return printJson({ dryRun, migrations: toJson(withoutValues) });
+  }
   printTable(
     ['MIGRATION', 'COLLECTION', 'STATE', 'CHANGED', 'REFUSED'],
     migrations.map(({ name, collection, state, changed, refused }) => [

@@ -21,7 +21,7 @@ export function addConfigCommand(program: Command): void {
   const config = program.command('config').description('Check and explain the configuration of `kvorum up`');
   const add = (name: string, summary: string, show: (site: LoadedSite, json: boolean) => void): void => {
     addSiteFlags(config.command(name).description(summary))
-      .option('--json', 'print JSON')
+      .option('--json')
       .action(async ({ config: file, host, json = false, allHosts, forStart }: ConfigFlags) => {
         if (forStart === true) return await checkStart(file, host, json);
         if (allHosts === true) return await checkAll(file, json);
@@ -50,7 +50,7 @@ export function addConfigCommand(program: Command): void {
   addSiteFlags(
     config.command('files').description('Check and list the files to install with the configuration'),
   )
-    .option('--json', 'print JSON')
+    .option('--json')
     .action(listFiles);
 }
 
@@ -97,8 +97,10 @@ async function checkStart(file: string, host: string | undefined, json: boolean)
     await checkBackupFiles(loaded, { isLocal: true });
     if (loaded.certificates !== undefined)
       await readAuthority(loaded.certificates.ca, loaded.certificates.caKey);
-    showCheck(loaded, json);
+    if (own !== undefined || !json) showCheck(loaded, json);
+    else judgePrograms(loaded.programs);
   }
+  if (own === undefined && json) printJson({ file, hosts });
 }
 
 async function loadAllHosts(

@@ -69,7 +69,7 @@ export function addInitCommand(program: Command): void {
       .option('--no-shop', 'do not serve the built-in shop')
       .option('--cluster-id <name>', 'name of the cluster', 'site')
       .option('--out <folder>', 'new directory for the files', 'kvorum-site')
-      .option('--json', 'print JSON'),
+      .option('--json'),
     [
       'npx kvorum init',
       'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names app.example.org --backups /mnt/backups',

@@ -25,7 +25,7 @@ export function addRecoverCommand(program: Command): void {
     addConfirmFlags(program.command('recover'))
       .description('Start a new cluster from one surviving node, after permanent loss of quorum')
       .argument('<dir>', 'data directory of the node, which must be stopped')
-      .option('--json', 'print JSON'),
+      .option('--json'),
     ['npx kvorum recover /var/lib/kvorum', 'npx kvorum recover /var/lib/kvorum --yes'],
     HELP,
   ).action(recover);

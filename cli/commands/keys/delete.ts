@@ -13,17 +13,16 @@ import {
 import { rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
-import { note, printResult, shorten, toLine, toWord } from '../../output/output.ts';
+import { note, printResult, shorten, toLine } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
-import { atOneRevision } from '../../shared/at-one-revision.ts';
 import {
   deletedParts,
   countInternalKeys,
   type TextRange,
   touchesInternalKeys,
-  withoutInternalKeys,
 } from '../../shared/internal-keys.ts';
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
+import { type Deletion, describeRange, findDeletions, keyDeletion } from './find-deletions.ts';
 
 interface DeleteFlags extends DataFlags, IfLockedFlag, ConfirmFlags, RangeFlags {
   readonly all?: boolean;
@@ -85,14 +84,22 @@ async function lossOf({ client, call }: CliContext, keys: readonly string[]): Pr
   const found = await Promise.all(
     keys.map(async (key) => {
       const read = await ifAllowed(client.kv.read(key, call));
-      if (read === undefined) return [toWord(Buffer.from(key))];
+      const deletion = keyDeletion(Buffer.from(key));
+      if (read === undefined) return [deletion];
       const { entry } = read;
-      return entry === undefined ? [] : [`${toWord(entry.keyBytes)} = ${shorten(toLine(entry.value))}`];
+      return entry === undefined
+        ? []
+        : [{ ...deletion, line: `${deletion.line} = ${shorten(toLine(entry.value))}` }];
     }),
   );
-  const gone = found.flat();
-  if (gone.length === 0) throw notFound(noKey(...keys).message, rangeAdvice(keys));
-  return { question: confirmationQuestion(gone), gone };
+  const deletions = found.flat();
+  if (deletions.length === 0) throw notFound(noKey(...keys).message, rangeAdvice(keys));
+  return deletionPrompt(deletions);
+}
+
+function deletionPrompt(deletions: readonly Deletion[]): ConfirmationPrompt {
+  const gone = deletions.map(({ line }) => line);
+  return { question: confirmationQuestion(gone), gone, changes: deletions.map(({ change }) => change) };
 }
 
 function confirmationQuestion(keys: readonly string[]): string {
@@ -161,9 +168,9 @@ async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags
   const others = left === 0 ? '' : `, except Kvorum's internal keys under ${INTERNAL_KEY_PREFIX}`;
   const nothing = notFound(`there is no key ${describeRange(range)}${others}`);
   const findLoss = async (): Promise<ConfirmationPrompt> => {
-    const gone = await keysToDelete(cli, [range]);
-    if (gone.length === 0) throw nothing;
-    return { question: confirmationQuestion(gone), gone };
+    const deletions = await findDeletions(cli, range);
+    if (deletions.length === 0) throw nothing;
+    return deletionPrompt(deletions);
   };
   if (!(await isConfirmed(flags, findLoss))) return;
   let deleted = 0;
@@ -175,29 +182,4 @@ async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags
   note(
     `Kvorum's internal records under ${INTERNAL_KEY_PREFIX} were kept${left === undefined ? '' : `: ${left}`}`,
   );
-}
-
-/** Lists the keys that a deletion of these ranges removes. A range that the user may not read is only described. */
-export async function keysToDelete(
-  cli: CliContext,
-  ranges: readonly TextRange[],
-): Promise<readonly string[]> {
-  const keyLists: (readonly string[])[] = [];
-  for (const range of ranges.flatMap(withoutInternalKeys))
-    keyLists.push((await ifAllowed(keysIn(cli, range))) ?? [`every key ${describeRange(range)}`]);
-  return keyLists.flat();
-}
-
-function keysIn({ client, call }: CliContext, range: TextRange): Promise<readonly string[]> {
-  return atOneRevision(undefined, async (at) => {
-    const keys: string[] = [];
-    for await (const { keyBytes } of client.kv.scan(range, { ...call, ...at, keysOnly: true }))
-      keys.push(toWord(keyBytes));
-    return keys;
-  });
-}
-
-function describeRange(range: TextRange): string {
-  if ('prefix' in range) return `with the prefix ${JSON.stringify(range.prefix)}`;
-  return `from ${JSON.stringify(range.from)} ${range.to === undefined ? 'on' : `up to ${JSON.stringify(range.to)}`}`;
 }

@@ -30,10 +30,13 @@ export function differenceJson({ kind, keyBytes, before, after }: KeyDifference)
   };
 }
 
-/** Asks whether differences may be written. Returns undefined if there are none. */
-export function differencePrompt(differences: readonly KeyDifference[]): ConfirmationPrompt | undefined {
-  if (differences.length === 0) return undefined;
-  return { question: `Change ${plural(differences.length, 'key')}?`, gone: differenceLines(differences) };
+/** Asks whether differences may be written, if there are any. */
+export function differencePrompt(differences: readonly KeyDifference[]): Required<ConfirmationPrompt> {
+  return {
+    question: differences.length === 0 ? undefined : `Change ${plural(differences.length, 'key')}?`,
+    gone: differenceLines(differences),
+    changes: differences.map(({ kind, keyBytes }) => ({ key: toJsonBytes(keyBytes), action: kind })),
+  };
 }
 
 /** @throws CommandFailure CONDITION_FALSE after a conflict */

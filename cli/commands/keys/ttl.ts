@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { formatLeaseId } from '../../../src/client/lease/lease-id.ts';
 import { SECOND_MS } from '../../../src/lib/base/time-units.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { noKey } from '../../output/failure.ts';
 import { note, printResult } from '../../output/output.ts';
-import { formatLeaseId } from './lease/lease-id.ts';
 
 /** Adds `kvorum ttl`, which prints the remaining time to live of a key. Like Redis, it prints -1 for a key without one. */
 export function addTtlCommand(parent: Command): void {

@@ -188,7 +188,7 @@ function addListRolesCommand(parent: Command): void {
   addLimitFlag(command);
   onCluster(command, async (cli, flags: DataFlags & LimitFlag) => {
     const roles = (await cli.client.auth.roles(cli.call)).slice(0, flags.limit);
-    if (flags.json === true) return roles.forEach((role) => printJson(role));
+    if (flags.json === true) return printJson({ roles });
     printTable(
       ['ROLE', 'RIGHTS'],
       roles.map((role) => [role.name, describePermissions(role).join(', ')]),

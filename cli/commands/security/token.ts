@@ -86,7 +86,7 @@ function addShowTokenCommand(parent: Command): void {
 
 /** Prints tokens as a table, or as lines of JSON. */
 export function printTokens(tokens: readonly AuthToken[], { json }: DataFlags): void {
-  if (json === true) return tokens.forEach((token) => printJson(token));
+  if (json === true) return printJson({ tokens });
   printTable(
     ['TOKEN', 'USER', 'CREATED', 'ENDS', 'LABEL'],
     tokens.map(({ id, user, createdWallMs, endsWallMs, used = false, label = '' }) => [

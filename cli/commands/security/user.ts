@@ -65,7 +65,7 @@ function addListUsersCommand(parent: Command): void {
 }
 
 function printUsers(users: readonly AuthUser[], { json }: DataFlags): void {
-  if (json === true) return users.forEach((user) => printJson(user));
+  if (json === true) return printJson({ users });
   printTable(
     ['USER', 'ROLES', 'PASSWORD', 'STATE', 'ADDED'],
     users.map(({ name, roles, hasPassword, active, createdWallMs }) => [

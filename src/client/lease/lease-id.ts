@@ -21,3 +21,8 @@ export function toLeaseId(id: LeaseId): string {
 export function fromLeaseId(id: string): LeaseId {
   return Buffer.from(id, 'latin1').readBigInt64BE();
 }
+
+/** Formats an id as all messages and commands show it: 16 hexadecimal digits, like etcdctl. */
+export function formatLeaseId(id: LeaseId): string {
+  return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
+}

@@ -4,7 +4,7 @@ import { readOptions } from '../../lib/base/read-options.ts';
 import { clearTimeout, performance, setTimeout } from '../../lib/process/node-globals.ts';
 import { WAIT_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
-import type { LeaseId } from './lease-id.ts';
+import { formatLeaseId, type LeaseId } from './lease-id.ts';
 
 /** Allowed clock drift between client and leader, as a fraction of the TTL. Matches the nodes' `clockDriftMax`. */
 export const CLOCK_DRIFT_SHARE = 0.1;
@@ -123,7 +123,9 @@ export class Lease implements AsyncDisposable {
   end(reason: string): void {
     clearTimeout(this.#timer);
     if (this.#abortController.signal.aborted) return;
-    this.#abortController.abort(new StoreError('LEASE_GONE', `the lease ${this.id} is gone: ${reason}`));
+    this.#abortController.abort(
+      new StoreError('LEASE_GONE', `the lease ${formatLeaseId(this.id)} is gone: ${reason}`),
+    );
   }
 
   /** Sets a timer for the lease's expiry. If a renewal has moved the expiry by the time it fires, the timer is set again. */

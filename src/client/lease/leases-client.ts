@@ -19,7 +19,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
-import { fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
+import { formatLeaseId, fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { Lease, type LeaseTime } from './lease.ts';
 import { type ObtainedLease, obtainLease } from './obtain-lease.ts';
@@ -217,7 +217,7 @@ export class LeasesClient {
 
 function refusal(reason: 'lease-exists' | 'too-many-leases', id: LeaseId | undefined): StoreError {
   return reason === 'lease-exists'
-    ? new StoreError('LEASE_EXISTS', `a lease with the id ${id} already exists`)
+    ? new StoreError('LEASE_EXISTS', `a lease with the id ${formatLeaseId(id ?? 0n)} already exists`)
     : new StoreError('NO_SPACE', 'the cluster has reached its lease limit');
 }
 

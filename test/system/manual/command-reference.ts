@@ -122,7 +122,9 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
   const options = visibleOptions(command);
   const confirms = CONFIRM_FLAGS.every((option) => isAmong(option, options));
   const shared = confirms ? [...COMMON_FLAGS, ...CONFIRM_FLAGS] : COMMON_FLAGS;
-  const own = options.filter((option) => option.description !== 'print JSON' && !isAmong(option, shared));
+  const own = options.filter(
+    (option) => option.description !== 'print one JSON value' && !isAmong(option, shared),
+  );
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')

@@ -56,9 +56,9 @@ function addGetCommand(parent: Command): void {
           ? await getByKeys(cli, name, texts)
           : [await getByIndex(cli, name, flags.by, texts)];
       const isIndented = context().stdout.isTTY && flags.json !== true;
-      for (const document of documents) {
-        if (document instanceof CommandFailure) continue;
-        const line = toTypedJson(document);
+      const found = documents.filter((document) => !(document instanceof CommandFailure));
+      for (const value of flags.json === true && documents.length > 1 ? [{ documents: found }] : found) {
+        const line = toTypedJson(value);
         const lines = isIndented ? JSON.stringify(JSON.parse(line), undefined, 2).split('\n') : [line];
         print(lines.map(printable).join('\n'));
       }
@@ -110,7 +110,8 @@ function addDeleteCommand(parent: Command): void {
     const look = async () => {
       const document = await collection.get(key, cli.call);
       if (document === undefined) throw noDocument(name, key);
-      return { question: 'Delete this document?', gone: [shorten(toTypedJson(document), 200)] };
+      const gone = [shorten(toTypedJson(document), 200)];
+      return { question: 'Delete this document?', gone, changes: [{ key, action: 'delete' }] };
     };
     if (!(await isConfirmed(flags, look))) return;
     if (!(await collection.delete(key, cli.call))) throw noDocument(name, key);

@@ -35,7 +35,7 @@ export function addGatewayTopCommand(parent: Command): void {
       'address of the gateway (default: 127.0.0.1, on port KVORUM_GATEWAY_METRICS_PORT or else 8080)',
     )
     .option('--once', 'show one second, and exit')
-    .option('--json', 'print JSON: one object per second')
+    .option('--json')
     .addHelpText('after', `\n${exitStatusHelp(EXIT_MEANINGS)}`)
     .action(top);
 }

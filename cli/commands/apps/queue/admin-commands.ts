@@ -7,19 +7,19 @@ import {
   HISTORY_TTL_MS,
 } from '../../../../src/core/machine/features/queue/queue-limits.ts';
 import { QUEUES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
-import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import type { FreedIds } from '../../../../src/core/machine/features/queue/run-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
-import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../../connection/run-change.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseBytes, parsePause, parseTime } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { noteWarning, printDone, shorten, toLine } from '../../../output/output.ts';
-import { findMessage, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
+import { printDone } from '../../../output/output.ts';
+import { failedMessages, messagesPrompt, warnOfCompensations } from './listed-messages.ts';
+import { addPurgeCommand } from './purge.ts';
+import { findMessage, ID_HELP, noMessage, parseJobId } from './runs.ts';
 
 type Flags = DataFlags & ConfirmFlags;
 type ReturnFlags = Flags & {
@@ -83,9 +83,8 @@ function addReturnCommand(parent: Command): void {
     const id = typeof requestedId === 'string' ? await idOf(cli, name, requestedId) : requestedId;
     const look = async () => {
       const failed = await failedMessages(cli, name, id);
-      if (failed.length === 0) return undefined;
       const count = failed.length === 1 ? 'this message' : `these ${failed.length} messages`;
-      return { question: `Redeliver ${count} to consumers?`, gone: failed.map(describe) };
+      return messagesPrompt(`Redeliver ${count} to consumers?`, failed, 'retry');
     };
     const requeue = async ({ client, signal }: CliContext): Promise<number> =>
       isByStep && id !== undefined
@@ -108,38 +107,6 @@ async function idOf(cli: CliContext, name: string, customId: string): Promise<nu
   return message.id;
 }
 
-function addPurgeCommand(parent: Command): void {
-  const command = dataCommand(
-    parent,
-    'purge <queue>',
-    'Delete all failed messages of the dead-letter queue',
-    ['npx kvorum queue purge mails'],
-  );
-  addConfirmFlags(command);
-  onCluster(command, async (cli, name: string, flags: Flags) => {
-    const failed = await failedMessages(cli, name, undefined);
-    warnOfCompensations(name, failed);
-    const look = () => {
-      if (failed.length === 0) return undefined;
-      return { question: `Delete ${plural(failed.length, 'failed message')}?`, gone: failed.map(describe) };
-    };
-    if (!(await isConfirmed(flags, look))) return;
-    const purged = await cli.client.queue(name).purgeFailed({ signal: cli.signal });
-    printDone(flags, { queue: name, purged }, `${purged} deleted`);
-  });
-}
-
-async function failedMessages(
-  { client, call }: CliContext,
-  name: string,
-  id: number | undefined,
-): Promise<readonly ListedMessage[]> {
-  const found: ListedMessage[] = [];
-  for await (const message of client.queue(name).list({ ...call, state: 'failed' }))
-    if (id === undefined || message.id === id) found.push(message);
-  return found;
-}
-
 function addDeleteCommand(parent: Command): void {
   const command = dataCommand(
     parent,
@@ -158,10 +125,8 @@ function addDeleteCommand(parent: Command): void {
     const message = await findMessage(cli, name, id);
     if (message === undefined) return forgetRun(cli, name, id, flags);
     warnOfCompensations(name, [message]);
-    const look = () => ({
-      question: 'Delete this message? It will never be processed.',
-      gone: [describe(message)],
-    });
+    const look = () =>
+      messagesPrompt('Delete this message? It will never be processed.', [message], 'delete');
     await runChange(cli, flags, {
       look,
       change: async ({ client, call }) => {
@@ -170,11 +135,6 @@ function addDeleteCommand(parent: Command): void {
       report: () => printDone(flags, { queue: name, id: message.id }, `deleted message ${id}`),
     });
   });
-}
-
-function warnOfCompensations(name: string, messages: readonly ListedMessage[]): void {
-  const warning = openCompensations(name, messages);
-  if (warning !== undefined) noteWarning(warning);
 }
 
 async function forgetRun(cli: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {
@@ -323,8 +283,4 @@ function addConfigureCommand(parent: Command): void {
       `${name} has ${size}, and keeps ${kept.join(', ')}`,
     );
   });
-}
-
-function describe({ id, state, body }: ListedMessage): string {
-  return `${id} (${state}): ${shorten(toLine(body))}`;
 }

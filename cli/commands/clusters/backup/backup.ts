@@ -43,7 +43,7 @@ function addVerifyBackupCommand(parent: Command): void {
     'npx kvorum backup verify monday.backup.age --identity backup.key',
   ])
     .argument('<file>', 'the backup; - reads standard input')
-    .option('--json', 'print JSON')
+    .option('--json')
     .action(async (file: string, flags: IdentityFlags & { readonly json?: boolean }) => {
       const { json = false } = flags;
       const { TrialNode } = await import('../../../../src/node/backup/trial-node.ts');

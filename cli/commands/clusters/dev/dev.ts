@@ -39,7 +39,7 @@ export function addDevCommand(program: Command): void {
       'module that exports custom state machines; may be given more than once',
       collect,
     )
-    .option('--json', 'print JSON');
+    .option('--json');
   addExamples(
     command,
     ['npx kvorum dev', 'npx kvorum dev -- node --watch server.js', 'npx kvorum dev -- npm test'],

@@ -33,10 +33,15 @@ export async function exportDirectory(
   await checkDeletions(directory, deletions, flags, client.channel.frameBytesMax ?? Infinity);
   noteSkipped(flags, skipped);
   if (flags.dryRun === true) {
-    const written = writes.map(
-      ({ path, replaced }) => `${replaced === undefined ? 'create' : 'change'} ${path}`,
-    );
-    return printDryRun(flags, [...written, ...deletions.map((path) => `delete ${path}`)], { skipped });
+    const changes = [
+      ...writes.map(({ path, replaced }) => ({
+        key: path,
+        action: replaced === undefined ? 'create' : 'change',
+      })),
+      ...deletions.map((path) => ({ key: path, action: 'delete' })),
+    ];
+    const gone = changes.map(({ key, action }) => `${action} ${key}`);
+    return printDryRun(flags, { gone, changes }, { skipped });
   }
   await applyExport(directory, plan);
   const deleted = deletions.length === 0 ? '' : `, ${plural(deletions.length, 'file')} deleted`;

@@ -11,20 +11,17 @@ import {
 } from '../../../../src/client/mvcc/replace-keys.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../../connection/run-change.ts';
-import { type ConfirmFlags, printDryRun } from '../../../input/confirm.ts';
+import { context } from '../../../context.ts';
+import { type Change, type ConfirmFlags, printDryRun } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
-import {
-  differenceLines,
-  differencePrompt,
-  printReplaced,
-  type Replaced,
-  requireReplaced,
-} from '../differences.ts';
+import { differencePrompt, printReplaced, type Replaced, requireReplaced } from '../differences.ts';
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
 import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
 import { compileGlobs, FileSelection, withParents } from './file-selection.ts';
@@ -36,6 +33,7 @@ import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
 /** The flags of `kvorum import` that apply to a directory. */
 export interface ImportDirectoryFlags extends DataFlags, ConfirmFlags, DirectoryFlags, MessageFlag {
   readonly ifRev?: number;
+  readonly exitCode?: boolean;
 }
 
 /** A file to publish. */
@@ -84,15 +82,29 @@ export async function importDirectory(
   await warnUnlessKept(cli, { prefix }, flags);
   const change = async ({ client, call }: CliContext): Promise<Replaced> =>
     requireReplaced(await replaceKeys(client.channel, current, wanted, revisionNote, call));
+  const look = () => differencePrompt(compareValues(current.entries, wanted));
   if (flags.dryRun === true) {
     await checkDryRun(cli, flags, change);
-    return printDryRun(flags, differenceLines(compareValues(current.entries, wanted)), { skipped });
+    return printImportPreview(flags, look(), { skipped });
   }
   await runChange(cli, flags, {
-    look: () => differencePrompt(compareValues(current.entries, wanted)),
+    look,
     change,
     report: (replaced) => printReplaced(flags, replaced, { skipped }),
   });
+}
+
+/** Prints the dry run of an import, and applies `--exit-code`. */
+export function printImportPreview(
+  flags: ImportDirectoryFlags,
+  preview: { readonly gone: readonly string[]; readonly changes: readonly Change[] },
+  details?: object,
+): void {
+  printDryRun(flags, preview, details);
+  const { length } = preview.changes;
+  if (flags.exitCode !== true || length === 0) return;
+  if (flags.json !== true) note(`${plural(length, 'key')} would change`);
+  context().setExitStatus(EXIT.notFoundOrFalse);
 }
 
 /**

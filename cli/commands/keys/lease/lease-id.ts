@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import type { LeaseId } from '../../../../src/client/lease/lease-id.ts';
+import { formatLeaseId, type LeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { type CommandFailure, notFound } from '../../../output/failure.ts';
 
 /** Parses a lease id: up to 16 hexadecimal digits, the format that etcdctl also prints. */
@@ -13,8 +13,4 @@ export function parseLeaseId(text: string): LeaseId {
 /** Creates the failure for a lease that does not exist (exit status 1). */
 export function leaseNotFound(id: LeaseId): CommandFailure {
   return notFound(`there is no lease ${formatLeaseId(id)}; it may have expired`);
-}
-
-export function formatLeaseId(id: LeaseId): string {
-  return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
 }

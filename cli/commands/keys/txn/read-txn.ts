@@ -17,6 +17,8 @@ export interface Step {
   readonly json: (result: unknown) => unknown;
   /** Returns a warning if the printed result is truncated; undefined if it is complete. */
   readonly warningOf?: (result: unknown) => string | undefined;
+  /** The key that the operation puts. */
+  readonly puts?: string;
   /** The key or the range that the operation deletes. */
   readonly deletes?: string | TextRange;
 }
@@ -182,11 +184,12 @@ function readPut(flags: OperationArguments): Step {
   const lease = flags.take('--lease', parseLeaseId);
   const [key, text = ''] = flags.finish('put KEY VALUE', 2);
   const value = flags.endsWithQuote ? text : resolveValue(text);
-  return step(
+  const put = step(
     op.put(key, value, { ...(ttlMs !== undefined && { ttlMs }), ...(lease !== undefined && { lease }) }),
     ({ revision }) => `revision ${revision}`,
     ({ revision, createRevision, version }) => ({ revision, createRevision, version }),
   );
+  return { ...put, puts: key };
 }
 
 /** Resolves a value without quotes, as the command `put` does. */

@@ -53,7 +53,7 @@ export function addPlayCommand(program: Command): void {
       )
       .option('--test <file>', 'use a custom state machine, as in `kvorum sim --test`')
       .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, PORT)
-      .option('--json', 'print one object'),
+      .option('--json'),
     ['npx kvorum play', 'npx kvorum play --nodes 3 --bug ash'],
     HELP,
   ).action(play);

@@ -118,7 +118,7 @@ export function addSimCommand(program: Command): void {
         ]),
       )
       .option('--canary', 'use disks that acknowledge writes before they are durable: the run must fail')
-      .option('--json', 'print one object'),
+      .option('--json'),
     [
       'npx kvorum sim --seed 7 --nodes 5',
       'npx kvorum sim --seed 1 --seeds 10000 --nodes 5',

@@ -212,11 +212,7 @@ function parseName(text: string): string {
 }
 
 function addAlertRulesCommand(parent: Command): void {
-  addExamples(
-    parent
-      .command('rules')
-      .description('Print alerting rules for Prometheus')
-      .option('--json', 'print JSON (the default)'),
-    ['npx kvorum alert rules > kvorum-rules.yml'],
-  ).action(() => print(JSON.stringify(rulesFile(), undefined, 2)));
+  addExamples(parent.command('rules').description('Print alerting rules for Prometheus').option('--json'), [
+    'npx kvorum alert rules > kvorum-rules.yml',
+  ]).action(() => print(JSON.stringify(rulesFile(), undefined, 2)));
 }

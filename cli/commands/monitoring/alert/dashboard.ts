@@ -55,13 +55,9 @@ export const PANELS: readonly Panel[] = [
 
 /** Adds `kvorum alert dashboard`. */
 export function addAlertDashboardCommand(parent: Command): void {
-  addExamples(
-    parent
-      .command('dashboard')
-      .description('Print a dashboard for Grafana')
-      .option('--json', 'print JSON (the default)'),
-    ['npx kvorum alert dashboard > kvorum-dashboard.json'],
-  ).action(() => print(JSON.stringify(dashboardFile(), undefined, 2)));
+  addExamples(parent.command('dashboard').description('Print a dashboard for Grafana').option('--json'), [
+    'npx kvorum alert dashboard > kvorum-dashboard.json',
+  ]).action(() => print(JSON.stringify(dashboardFile(), undefined, 2)));
 }
 
 export function dashboardFile(): object {

@@ -35,7 +35,7 @@ export function addShowCertCommand(parent: Command): void {
       .addOption(
         new Option('--as <end>', 'check that it is valid for this use').choices(['server', 'client']),
       )
-      .option('--json', 'print JSON, one line for each certificate'),
+      .option('--json'),
     [
       'npx kvorum cert show node-1.pem',
       'npx kvorum cert show shop.pem --ca ca.pem --key shop-key.pem --host shop.example.org',

@@ -44,7 +44,7 @@ export function certCommand(
       '--out <path>',
       'path of the new files, without .pem and -key.pem (default: the name, in the current directory)',
     )
-    .option('--json', 'print JSON');
+    .option('--json');
   return addExamples(command, examples, exitStatusHelp(EXIT_MEANINGS));
 }
 

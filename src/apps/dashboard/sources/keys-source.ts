@@ -3,6 +3,7 @@ import { fromBinary, toBinary } from '../../../client/bytes.ts';
 import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
+import { formatLeaseId } from '../../../client/lease/lease-id.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { HEX, nameOfText } from '../key-name.ts';
 import { DeletedNames } from './deleted-names.ts';
@@ -110,7 +111,7 @@ function shownEntry(entry: KeyValue): ShownEntry {
     modRevision,
     version,
     expires,
-    ...(lease !== undefined && { lease: String(lease) }),
+    ...(lease !== undefined && { lease: formatLeaseId(lease) }),
   };
 }
 

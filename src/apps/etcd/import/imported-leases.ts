@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.ts';
-import { toLeaseId } from '../../../client/lease/lease-id.ts';
+import { formatLeaseId, toLeaseId } from '../../../client/lease/lease-id.ts';
 import { LEASE_REQUESTS } from '../../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { RunningEtcd } from './running-etcd.ts';
@@ -49,7 +49,7 @@ export class ImportedLeases implements Disposable {
   async check(etcd?: Pick<RunningEtcd, 'leaseTtlOf'>): Promise<void> {
     for (const id of this.#lost) {
       if ((await etcd?.leaseTtlOf(id)) !== 0) {
-        const message = `lease ${id.toString(16)} expired during the import, and its keys were deleted`;
+        const message = `lease ${formatLeaseId(id)} expired during the import, and its keys were deleted`;
         throw new StoreError('LEASE_GONE', message, { advice: 'Run the import again.' });
       }
       this.#lost.delete(id);

@@ -59,7 +59,10 @@ test('a user sees what a configuration would change in the gateways, and can dec
     expect.stringContaining('Roll back all gateways to revision 1'),
   ]);
   const dry = await gateway('rollback', '1', '--dry-run', '--json');
-  expect(JSON.parse(dry.stdout)).toMatchObject({ dryRun: true, gone: [expect.stringContaining('timeout')] });
+  expect(JSON.parse(dry.stdout)).toMatchObject({
+    dryRun: true,
+    changes: [{ key: expect.any(String), action: 'change' }],
+  });
   expect(await client.gateway.read()).toMatchObject({ revision: 2 });
   expect((await client.gateway.history()).at(-1)).toMatchObject({ message: 'first' });
 });

@@ -21,7 +21,7 @@ test('get and delete take several keys, and name those that are missing', async 
   });
   const json = await run(['get', 'a', 'nope', '--json'], { endpoints });
   expect(json).toMatchObject({ status: 1, stderr: expect.stringContaining('NOT_FOUND') });
-  expect(JSON.parse(json.stdout)).toMatchObject({ key: 'a', value: '1', storeRevision: 3 });
+  expect(JSON.parse(json.stdout)).toMatchObject({ entries: [{ key: 'a', value: '1', storeRevision: 3 }] });
   const { revision } = await client.kv.put('c', '1');
   const deleted = await run(['delete', 'a', 'nope', 'b', 'a'], { endpoints });
   expect(deleted).toMatchObject({ status: 1, stdout: 'deleted 2\n' });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatLeaseId } from '../../../../cli/commands/keys/lease/lease-id.ts';
+import { formatLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { toLeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { setUp } from '../../../client/fixture.ts';
 import type { ScriptedCluster } from '../../../client/scripted-cluster.ts';

@@ -77,7 +77,7 @@ test('a cluster gets an administrator, and an application that can do only what 
     stderr: expect.stringContaining('worker may not write kv "config"'),
   });
   expect((await kvorum('user list')).stdout).toMatch(/^ann +admin +yes .*\nworker +jobs +no /m);
-  const { id } = JSON.parse((await kvorum('token list --json')).stdout) as { readonly id: number };
+  const [{ id }] = JSON.parse((await kvorum('token list --json')).stdout).tokens;
   expect(await kvorum(`token revoke ${id}`)).toMatchObject({ status: 0 });
   expect(await kvorum('get jobs/1', worker)).toMatchObject({ status: 5 });
 });

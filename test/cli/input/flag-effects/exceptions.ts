@@ -144,6 +144,12 @@ export const UNCHANGING_FLAGS: Readonly<Record<string, string>> = {
       (name) => `${name} --encoding`,
     ),
   ),
+  ...withReason('decides only while a node is down; script-checks.io.test.ts tests it', [
+    'status --cluster',
+    'status --endpoint-check',
+    'member list --needs-leader',
+  ]),
+  'watch --wait': 'decides only if the limit is not reached; script-checks.io.test.ts tests it',
   'alert dismiss --reason': 'is recorded with a dismissal, and no alert is open',
   'consul import --http': 'names the agent for services, and the file has only keys',
   'erase --wait': 'bounds a wait that a dry run does not reach',

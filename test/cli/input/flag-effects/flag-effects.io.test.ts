@@ -10,12 +10,12 @@ import { createProgram } from '../../../../cli/program.ts';
 import { assert } from '../../../../src/lib/base/assert.ts';
 import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { cases } from '../../../support/cases.ts';
-import { typed } from '../../all-options.ts';
+import { findJsonError, leavesOf, typed } from '../../all-options.ts';
 import { FILES, FLAG_VALUES, LINES, SEED_LINES, VALUES } from './command-lines.ts';
 import { SHARED_FLAGS, UNCHANGING_FLAGS, UNTRIED_COMMANDS, UNTRIED_FLAGS } from './exceptions.ts';
 import { findDifferences, type Fixture, recordRun, runAt, startCluster } from './recorded-run.ts';
 
-const ALL = leavesOf(await createProgram(''), []);
+const ALL = leavesOf(await createProgram(''));
 const TRIED = ALL.filter(([path, command]) => !isUntried(path) && ownFlagsOf(command, path).length > 0);
 
 let fixture: Fixture;
@@ -55,6 +55,7 @@ test.each(SAMPLE)('each flag of "%s" has an effect, or is refused', async (path,
   for (const line of LINES[path] ?? [''])
     for (const flag of await findUnusedFlags(
       `${path} ${line.replace('ORDER', orderId)}`.trim(),
+      command,
       ownFlagsOf(command, path),
     ))
       unused.add(`${path} ${flag}`);
@@ -72,7 +73,11 @@ test('every line and exception names a command', () => {
   );
 });
 
-async function findUnusedFlags(line: string, options: readonly Option[]): Promise<readonly string[]> {
+async function findUnusedFlags(
+  line: string,
+  command: Command,
+  options: readonly Option[],
+): Promise<readonly string[]> {
   const args = line.split(' ');
   const plain = await recordRun(fixture, args);
   // A line that is itself refused would make every flag look refused.
@@ -81,6 +86,8 @@ async function findUnusedFlags(line: string, options: readonly Option[]): Promis
   const hasEffect = async (option: Option): Promise<boolean> => {
     for (const added of spellingsOf(option)) {
       const flagged = await recordRun(fixture, [...args, ...added]);
+      if (option.long === '--json' && (flagged.status === 0 || flagged.stdout !== ''))
+        expect(findJsonError(flagged.stdout, command, args), line).toBeUndefined();
       if (findDifferences(plain, flagged).some((path) => !random.has(path))) return true;
     }
     return false;
@@ -106,11 +113,6 @@ function ownFlagsOf({ options }: Command, path: string): readonly Option[] {
   return options.filter(
     ({ long }) => !Object.hasOwn(SHARED_FLAGS, long!) && !Object.hasOwn(UNTRIED_FLAGS, `${path} ${long}`),
   );
-}
-
-function leavesOf(command: Command, names: readonly string[]): readonly (readonly [string, Command])[] {
-  if (command.commands.length === 0) return [[names.join(' '), command]];
-  return command.commands.flatMap((each) => leavesOf(each, [...names, each.name()]));
 }
 
 function isUntried(path: string): boolean {

@@ -17,6 +17,7 @@ export interface Fixture {
 
 export interface RecordedRun {
   readonly status: number | null;
+  readonly stdout: string;
   readonly stderr: string;
   /** Each field of a request, each word of the output and each file, by its position. */
   readonly fields: ReadonlyMap<string, string>;
@@ -65,7 +66,7 @@ export async function recordRun(
       .filter((entry) => entry.isFile())
       .map(({ name }) => [name, readFileSync(join(cwd, name), 'latin1')]);
     const words = [stdout, stderr].map((text) => text.split('\n').map((line) => line.split(/[ ,]+/)));
-    return { status, stderr, fields: new Map(flatten({ status, requests, files, words }, '')) };
+    return { status, stdout, stderr, fields: new Map(flatten({ status, requests, files, words }, '')) };
   } finally {
     await cluster.close();
     rmSync(cwd, { recursive: true });
