@@ -1,11 +1,8 @@
 import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { type Command, InvalidArgumentError } from 'commander';
-import { SITE_USER } from '../../../cluster/site/host-certificates.ts';
 import { ADMIN_USER, PASSWORD_FILE } from '../../../cluster/site/site-authentication.ts';
 import type { SiteChoices } from '../../../cluster/site/site-files.ts';
-import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
-import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
@@ -17,12 +14,14 @@ import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, print, printJson } from '../../output/output.ts';
+import { parseServiceName } from '../../shared/parse-service-name.ts';
 
 interface InitFlags {
   readonly hosts?: string;
   readonly names?: string;
   readonly backups?: string;
   readonly clusterId: string;
+  readonly gateway: boolean;
   readonly shop: boolean;
   readonly service?: string;
   readonly health?: string;
@@ -33,16 +32,8 @@ interface InitFlags {
 /** Single-host setup: three nodes, so that the cluster survives the crash of one. */
 const ONE_HOST = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
 
-/** Roles, users and processes that a site has besides the user's service. */
-const TAKEN_NAMES: readonly string[] = [
-  ...BUILT_IN_ROLE_NAMES,
-  ...Object.keys(PROGRAM_KINDS),
-  SITE_USER,
-  ADMIN_USER,
-  'anonymous',
-];
-
-const EXAMPLES = 'It prompts for any of the first three flags that is missing.';
+const EXAMPLES =
+  'It prompts for any of the first three flags that is missing. With --no-gateway, --names is optional.';
 
 /** Adds `kvorum init`, which generates all files that the hosts of a site need. */
 export function addInitCommand(program: Command): void {
@@ -59,19 +50,21 @@ export function addInitCommand(program: Command): void {
       .option(
         '--service <name>',
         'run your service on every host, with a route and a least-privilege role',
-        parseService,
+        parseServiceName,
       )
       .option(
         '--health <path>',
         'health check path of that service, which must respond with 2xx (default: /)',
         parseHealth,
       )
+      .option('--no-gateway', 'run only the store: neither a gateway nor the shop')
       .option('--no-shop', 'do not serve the built-in shop')
       .option('--cluster-id <name>', 'name of the cluster', 'site')
       .option('--out <folder>', 'new directory for the files', 'kvorum-site')
       .option('--json'),
     [
       'npx kvorum init',
+      'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-gateway --backups /mnt/backups',
       'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names app.example.org --backups /mnt/backups',
       'npx kvorum init --service tasks --no-shop',
     ],
@@ -85,17 +78,6 @@ export function addInitCommand(program: Command): void {
   });
 }
 
-/** Parses the name of a service, which also names its user, its role and the prefix of its data. */
-function parseService(name: string): string {
-  if (!/^[a-z][a-z\d-]{0,62}$/.test(name))
-    throw new InvalidArgumentError(
-      'It must start with a letter, and have only lower-case letters, digits and dashes.',
-    );
-  if (TAKEN_NAMES.includes(name) || /^kvorum(-|$)/.test(name))
-    throw new InvalidArgumentError('Kvorum uses this name itself; choose another.');
-  return name;
-}
-
 /** Parses a path that YAML reads as plain text. */
 function parseHealth(path: string): string {
   if (!/^[\w/.~%?&=+,;:@-]*$/.test(path) || /:(\/\/|$)/.test(path))
@@ -104,42 +86,32 @@ function parseHealth(path: string): string {
 }
 
 async function readChoices(flags: InitFlags): Promise<SiteChoices> {
-  const { hosts, names, backups, clusterId, shop, service, health } = flags;
+  const { hosts, backups, clusterId, gateway, shop, service, health } = flags;
+  const names = gateway ? flags.names : (flags.names ?? '');
   if (health !== undefined && service === undefined) throw badUsage('--health needs --service');
   const terminal = context().stdin.isTTY
     ? createInterface({ input: context().stdin, output: context().stderr })
     : undefined;
+  if (terminal === undefined) requireFlags({ '--hosts': hosts, '--names': names, '--backups': backups });
   terminal?.on('SIGINT', () => context().exit(130));
-  const ask = async (flag: string, given: string | undefined, question: string): Promise<string> => {
+  const ask = async (given: string | undefined, question: string): Promise<string> => {
     if (given !== undefined) return given.trim();
-    if (terminal === undefined) throw badUsage(`without a terminal, ${flag} is required`);
-    const reply = await promptUser(terminal, question);
+    const reply = terminal && (await promptUser(terminal, question));
     if (reply === undefined) throw new CommandFailure('ABORTED', EXIT.interrupted, 'no file was written');
     return reply.trim();
   };
   try {
-    const machines = await ask(
-      '--hosts',
-      hosts,
-      'Which hosts? Addresses or names, or Enter for this host only: ',
-    );
-    const called = await ask(
-      '--names',
-      names,
-      'Which host names will clients use, such as app.example.org? ',
-    );
-    const directory = await ask(
-      '--backups',
-      backups,
-      'Which directory should hold backups, such as /mnt/backups? ',
-    );
+    const machines = await ask(hosts, 'Which hosts? Addresses or names, or Enter for this host only: ');
+    const called = await ask(names, 'Which host names will clients use, such as app.example.org? ');
+    const directory = await ask(backups, 'Which directory should hold backups, such as /mnt/backups? ');
     if (directory !== '' && !isAbsolute(directory) && !isS3Address(directory))
       throw badUsage(
         `--backups ${directory}: give an absolute path, such as /mnt/backups, or s3://BUCKET/PREFIX; for other destinations, see \`backup run --help\``,
       );
     return {
       clusterId,
-      shop,
+      gateway,
+      shop: shop && gateway,
       service,
       health: health ?? '/',
       hosts: parse(['', 'this'].includes(machines) ? ONE_HOST : machines),
@@ -149,6 +121,15 @@ async function readChoices(flags: InitFlags): Promise<SiteChoices> {
   } finally {
     terminal?.close();
   }
+}
+
+/** @throws CommandFailure BAD_USAGE that names all flags without a value */
+function requireFlags(values: Readonly<Record<string, string | undefined>>): void {
+  const missing = Object.keys(values).filter((flag) => values[flag] === undefined);
+  if (missing.length === 0) return;
+  const flags = `${new Intl.ListFormat('en-GB').format(missing)} ${missing.length === 1 ? 'is' : 'are'}`;
+  const hint = missing.includes('--names') ? '; for the store alone, --no-gateway replaces --names' : '';
+  throw badUsage(`without a terminal, ${flags} required${hint}`);
 }
 
 function parse(hosts: string): readonly string[] {
@@ -184,7 +165,7 @@ async function writeSite(choices: SiteChoices, out: string): Promise<readonly st
 
 function printNextSteps(
   files: readonly string[],
-  { hosts, service, health }: SiteChoices,
+  { hosts, gateway, service, health }: SiteChoices,
   out: string,
 ): void {
   for (const file of files) print(file);
@@ -202,6 +183,7 @@ function printNextSteps(
   note(`Log in: kvorum login ${ADMIN_USER} --password-file ${join(out, PASSWORD_FILE)}`);
   const routes = files.find((file) => file.endsWith('gateway.yaml'));
   if (routes !== undefined) note(`Add the routes: kvorum gateway apply ${routes}`);
+  if (!gateway) note('See the cluster in a browser: kvorum dashboard');
   note(
     'The directory contains secret keys, which git ignores. Keep one copy in a safe place, and delete the others.',
   );

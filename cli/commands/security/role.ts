@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { serviceRole } from '../../../cluster/site/site-roles.ts';
 import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
 import { parseGrantText, parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
@@ -15,6 +16,7 @@ import {
 import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
 import { badUsage, notFound } from '../../output/failure.ts';
 import { note, printDone, printJson, printTable, printWarning } from '../../output/output.ts';
+import { parseServiceName } from '../../shared/parse-service-name.ts';
 
 /** Adds `kvorum role`, the commands for RBAC roles: lists of permissions that can be granted to users. */
 export function addRoleCommand(program: Command): void {
@@ -35,6 +37,7 @@ interface PermissionFlags extends DataFlags, ConfirmFlags {
 }
 
 interface AddFlags extends PermissionFlags {
+  readonly service?: string;
   readonly replace?: boolean;
 }
 
@@ -61,16 +64,22 @@ Write permission does not include read permission. An owner has both, and can gr
 
 function addAddRoleCommand(parent: Command): void {
   const command = dataCommand(parent, 'add <name>', 'Add a role', [
+    'npx kvorum role add search --service search',
     'npx kvorum role add orders --read kv:orders/ --write kv:orders/',
     'npx kvorum role add billing --write registry:billing --read registry --include orders',
   ]);
   addPermissionFlags(command, 'allow')
+    .option(
+      '--service <name>',
+      "allow what a site's service may do: use the keys and locks NAME/, and the collections and queues NAME.*, register NAME, and discover services",
+      parseServiceName,
+    )
     .option('--replace', 'replace all permissions of an existing role')
     .addHelpText('after', ADD_HELP);
   addConfirmFlags(command);
   onCluster(command, async (cli, name: string, flags: AddFlags) => {
-    const { replace } = flags;
-    const granted = readPermissionFlags(flags);
+    const { replace, service } = flags;
+    const granted = readPermissionFlags(flags, service === undefined ? {} : serviceRole(service, [service]));
     const put = async ({ client: { auth }, call }: CliContext) =>
       accepted(
         await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
@@ -103,8 +112,12 @@ function addPermissionFlags(command: Command, verb: 'allow' | 'revoke'): Command
     );
 }
 
-function readPermissionFlags(flags: PermissionFlags): Required<RolePermissions> {
-  const { read = [], write = [], own = [], include: roles = [] } = flags;
+/** Returns the permissions that the flags name, in addition to those of `base`. */
+function readPermissionFlags(flags: PermissionFlags, base: RolePermissions = {}): Required<RolePermissions> {
+  const { own = [] } = flags;
+  const read = [...(base.read ?? []), ...(flags.read ?? [])];
+  const write = [...(base.write ?? []), ...(flags.write ?? [])];
+  const roles = [...(base.roles ?? []), ...(flags.include ?? [])];
   const permissions = { read, write, own, roles };
   if (Object.values(permissions).every((each) => each.length === 0))
     throw badUsage('a role needs --read, --write, --own or --include');

@@ -78,6 +78,7 @@ test('`kvorum init` generates a site with a service of its own user, and without
   expect(authentication).toEqual({
     adminPassword: expect.stringMatching(/^[\w-]{32}$/),
     loginUsers: [],
+    needsEtcdUser: false,
     services: new Map([['tasks', ['tasks']]]),
   });
   expect(certificates?.users).toEqual(['tasks']);
@@ -103,7 +104,9 @@ test('`kvorum init` reports that a file exists where its directory should be', a
 });
 
 test('without a terminal, kvorum init names the flag that is missing', async () => {
-  expect(await run(['init', '--hosts', 'this'], { cwd: temporaryDirectory() })).toMatchObject({
+  expect(
+    await run(['init', '--hosts', 'this', '--backups', ''], { cwd: temporaryDirectory() }),
+  ).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('without a terminal, --names is required'),
   });
@@ -113,4 +116,31 @@ test('a user who aborts `kvorum init` at a prompt gets no files', async () => {
   const cwd = temporaryDirectory();
   expect(await runAtTerminal(['init'], '', { cwd })).toMatchObject({ status: 130, stdout: '' });
   expect(readdirSync(cwd)).toEqual([]);
+});
+
+test('without a terminal, `kvorum init` names all missing flags at once', async () => {
+  const cwd = temporaryDirectory();
+  expect((await run(['init'], { cwd })).stderr).toContain('--hosts, --names and --backups are required');
+  expect((await run(['init', '--no-gateway'], { cwd })).stderr).toContain(
+    '--hosts and --backups are required',
+  );
+  expect(readdirSync(cwd)).toEqual([]);
+});
+
+test.each([
+  [[], ['node', 'backups', 'alerts']],
+  [
+    ['--service', 'tasks'],
+    ['node', 'backups', 'alerts', 'tasks'],
+  ],
+])('`kvorum init --no-gateway` with %j generates neither a gateway nor the shop', async (more, names) => {
+  const cwd = temporaryDirectory();
+  const words = ['init', '--hosts', 'kv1,kv2,kv3', '--no-gateway', '--backups', '/mnt/backups', ...more];
+  const { status, stdout, stderr } = await run(words, { cwd });
+  expect(status).toBe(0);
+  expect(stdout + stderr).not.toContain('gateway');
+  const { programs, authentication } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv2' });
+  expect(programs.map(({ name }) => name)).toEqual(names);
+  expect(authentication).toBeDefined();
+  expect(readFileSync(join(cwd, 'kvorum-site/secrets.env'), 'utf8')).toBe('');
 });
