@@ -17,6 +17,8 @@ import {
 
 /** The user name under which the processes of all hosts authenticate once permissions are enforced. */
 export const SITE_USER = 'site';
+/** The user of an etcd server that acts for the users of certificates. A service's user cannot have an `@`. */
+export const ETCD_USER: string = `etcd@${SITE_USER}`;
 /** Fraction of a certificate's lifetime after which the certificate is renewed. */
 const RENEWAL_FRACTION = 2 / 3;
 
@@ -28,7 +30,7 @@ export interface HostCertificates {
   readonly directory: string;
   /** Names and addresses under which clients reach this host's processes. */
   readonly hosts: readonly string[];
-  /** Users of services, each of which gets a client certificate. */
+  /** Users besides `SITE_USER`, each of which gets a client certificate. */
   readonly users?: readonly string[];
   /** File with additional CAs that the processes trust; undefined for none. */
   readonly trusted?: string | undefined;

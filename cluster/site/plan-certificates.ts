@@ -3,12 +3,21 @@ import { StoreError } from '../../src/lib/base/errors.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { checkHostName } from '../../src/lib/tls/check-host-name.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
-import { type HostCertificates, programFile, serverFile, SITE_USER, userFile } from './host-certificates.ts';
+import {
+  ETCD_USER,
+  type HostCertificates,
+  programFile,
+  serverFile,
+  SITE_USER,
+  userFile,
+} from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
-import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
+import { type Derived, type Environment, plainName, type Setting, USER_FIELD } from './resolve-fields.ts';
 import { CREDENTIAL_FIELDS } from './service-access.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
+
+const CLIENT_CA_FIELD = 'tls-client-ca';
 
 /** Determines which certificates this host issues. Returns undefined unless the configuration file sets `ca-key`. */
 export function planCertificates(
@@ -63,6 +72,30 @@ export function certificateFields(
     ...(!isKnown && { cert: program, key: program }),
     ...(!hasOwn && { 'tls-cert': server, 'tls-key': server }),
   };
+}
+
+/**
+ * Returns the flags that make an etcd server authenticate as `ETCD_USER`. Returns undefined unless it acts for the users
+ * of certificates, and would do so as `SITE_USER`, who may not.
+ */
+export function etcdUserFields(
+  { directory }: HostCertificates,
+  settings: readonly Setting[],
+  environment: Environment,
+): Readonly<Record<string, Derived>> | undefined {
+  const valueOf = (name: string) => settings.find(({ field }) => field === name)?.texts[0];
+  const hasToken = valueOf('token-file') !== undefined || (environment['KVORUM_TOKEN'] ?? '') !== '';
+  if (hasToken || valueOf('cert') !== programFile(directory) || valueOf(CLIENT_CA_FIELD) === undefined)
+    return undefined;
+  const file = { value: userFile(directory, ETCD_USER), from: CLIENT_CA_FIELD };
+  return { cert: file, key: file };
+}
+
+/** Whether a process has the flags of `etcdUserFields`. */
+export function isEtcdUser({ settings }: { readonly settings: readonly Setting[] }): boolean {
+  return settings.some(
+    ({ field, origin }) => field === 'cert' && origin.kind === 'derived' && origin.from === CLIENT_CA_FIELD,
+  );
 }
 
 /**

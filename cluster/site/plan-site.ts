@@ -6,9 +6,15 @@ import { readYesNo } from '../../src/lib/text/read-yes-no.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { NEEDING_PORT } from '../supervisor/program-kinds.ts';
 import { findProgramConflicts } from './find-conflicts.ts';
-import { type HostCertificates, trustedFile } from './host-certificates.ts';
+import { ETCD_USER, type HostCertificates, trustedFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
-import { certificateFields, planCertificates, userFields } from './plan-certificates.ts';
+import {
+  certificateFields,
+  etcdUserFields,
+  isEtcdUser,
+  planCertificates,
+  userFields,
+} from './plan-certificates.ts';
 import {
   type Derived,
   type Environment,
@@ -148,12 +154,8 @@ export async function planSite(
   if (programs.length === 0 && issues.length === 0)
     issues.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
   const authentication = planAuthentication(site, top, { ...planning, programs });
-  return {
-    programs,
-    authentication,
-    certificates: certificates && { ...certificates, users: [...planning.users.keys()] },
-    issues,
-  };
+  const users = [...planning.users.keys(), ...(programs.some(isEtcdUser) ? [ETCD_USER] : [])];
+  return { programs, authentication, certificates: certificates && { ...certificates, users }, issues };
 }
 
 async function planNodes(planning: Planning): Promise<readonly PlannedProgram[]> {
@@ -253,14 +255,20 @@ async function planProgram(
   const own = variablesOf({ name: 'environment', value: fields['environment'] }, path, issues);
   const limited = isService ? planAccess({ fields, variables: own, derived, top, environment }) : undefined;
   const variables = { ...limited?.unset, ...own };
-  const resolved = resolveFields({
+  const sources = {
     program,
     fields,
     path,
     directory: site.directory,
     derived: { ...clusterFields, ...shared, ...(limited?.derived ?? derived) },
     environment: { ...environment, ...variables },
-  });
+  };
+  let resolved = resolveFields(sources);
+  // Only a site with `PASSWORD_FIELD` creates users.
+  if (kind === 'etcd' && certificates !== undefined && top.has(PASSWORD_FIELD)) {
+    const user = etcdUserFields(certificates, resolved.settings, sources.environment);
+    resolved = resolveFields({ ...sources, derived: { ...sources.derived, ...user } });
+  }
   issues.push(...resolved.issues);
   const words =
     program.argument === undefined

@@ -6,13 +6,14 @@ import type { AuthReply, RolePermissions } from '../../src/client/auth/auth-clie
 import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import type { Client } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/options.ts';
-import { ANONYMOUS, AUTH_REQUESTS } from '../../src/core/machine/store/auth/auth-requests.ts';
+import { ADMIN, ANONYMOUS, AUTH_REQUESTS } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
 import { firstLine } from '../../src/lib/files/first-line.ts';
 import { enableAuthentication } from '../../src/service/enable-authentication.ts';
-import { SITE_USER } from './host-certificates.ts';
+import { ETCD_USER, SITE_USER } from './host-certificates.ts';
+import { isEtcdUser } from './plan-certificates.ts';
 import type { SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
 import { LOGIN_COLLECTIONS, serviceRole, serviceRoleName, SITE_ROLE } from './site-roles.ts';
@@ -34,6 +35,8 @@ export interface SiteAuthentication {
   readonly services: ReadonlyMap<string, readonly string[]>;
   /** The users of the services that ask for the collections of better-auth. */
   readonly loginUsers: readonly string[];
+  /** Whether a process of this host runs as `ETCD_USER`. */
+  readonly needsEtcdUser: boolean;
 }
 
 interface PlannedUsers {
@@ -62,7 +65,7 @@ export function planAuthentication(
   const loginUsers = [...users]
     .filter(([, names]) => names.some((name) => asking.includes(name)))
     .map(([user]) => user);
-  return { adminPassword, services: users, loginUsers };
+  return { adminPassword, services: users, loginUsers, needsEtcdUser: programs.some(isEtcdUser) };
 }
 
 function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue[]): string | undefined {
@@ -90,7 +93,7 @@ function readAdminPassword(site: SiteFile, top: TopFields, issues: SettingsIssue
  */
 export async function setUpAuthentication(
   client: Client,
-  { adminPassword, services, loginUsers }: SiteAuthentication,
+  { adminPassword, services, loginUsers, needsEtcdUser }: SiteAuthentication,
   signal: AbortSignal,
 ): Promise<void> {
   const { auth } = client;
@@ -104,10 +107,16 @@ export async function setUpAuthentication(
     if (isNew) checkAdded(await auth.addUser(user, { roles: [role] }, call));
   };
   await addUser(SITE_USER, SITE_USER, SITE_ROLE);
+  if (needsEtcdUser) await addEtcdUser(client, call);
   for (const [user, names] of services) await addUser(user, serviceRoleName(user), serviceRole(user, names));
   if ((await auth.mode(call)) === 'on') return;
-  checkAdded(await auth.addUser(ADMIN_USER, { roles: ['admin'], password: adminPassword }, call));
+  checkAdded(await auth.addUser(ADMIN_USER, { roles: [ADMIN], password: adminPassword }, call));
   checkAdded(await enableAuthentication(client, call));
+}
+
+/** Creates `ETCD_USER`, unless it exists. A server may act for a user only if it could grant all roles of that user. */
+export async function addEtcdUser({ auth }: Client, call: CallOptions): Promise<void> {
+  checkAdded(await auth.addUser(ETCD_USER, { roles: [ADMIN] }, call));
 }
 
 /** Adds the collections of better-auth to a role. A user that an administrator has created has no such role. */

@@ -61,6 +61,7 @@ export const DAILY: readonly string[] = [
   'test/cli/commands/clusters/up/reload.io.test.ts',
   'test/cli/commands/clusters/up/service-restart.io.test.ts',
   'test/cli/commands/clusters/up/site-backups.io.test.ts',
+  'test/cli/commands/clusters/up/site-sections.io.test.ts',
   'test/cli/input/destructive-commands.io.test.ts',
   'test/cli/commands/clusters/erase.io.test.ts',
   'test/cli/commands/clusters/git-ignore.io.test.ts',
