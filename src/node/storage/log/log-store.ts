@@ -103,7 +103,10 @@ export class LogStore implements LogStorage {
     assert(this.#lock === undefined && this.#failure === undefined, 'a log is opened once');
     this.#lock = await acquirePartLock(this.#directory);
     const { promise: opened } = (this.#opening = Promise.withResolvers<LogContents>());
-    const worker = new Worker(entryPointUrl(import.meta.url, './log-worker.ts'), { workerData: this.#data });
+    // A thread inherits `--input-type`, with which Node.js refuses to start from a file.
+    const entry = `import ${JSON.stringify(entryPointUrl(import.meta.url, './log-worker.ts'))};`;
+    const url = new URL(`data:text/javascript,${encodeURIComponent(entry)}`);
+    const worker = new Worker(url, { workerData: this.#data });
     this.#worker = worker;
     worker.on('message', (reply: LogReply) => this.#onReply(reply));
     worker.on('error', (error) => this.#fail(error instanceof Error ? error : new Error(String(error))));
