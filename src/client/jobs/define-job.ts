@@ -3,6 +3,7 @@ import type { QueueRate } from '../../core/machine/features/queue/queue-types.ts
 import type { HistoryDetail } from '../../core/machine/features/queue/run-types.ts';
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
+import { markRelease } from '../../lib/base/check-release.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { readUntypedOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
@@ -123,7 +124,7 @@ export function makeDefinition(
   const isScheduled = cron !== undefined || everyMs !== undefined || timeZone !== undefined;
   const input = shapeOf(what, fields);
   if (isScheduled) checkEmpty(what, input);
-  return {
+  return markRelease({
     name,
     schedule: isScheduled ? makeSchedule({ cron, everyMs, timeZone }) : undefined,
     rate,
@@ -134,7 +135,7 @@ export function makeDefinition(
     hasResult: result !== undefined,
     input,
     output: shapeOf(`the result of ${JSON.stringify(name)}`, result, warnIfChanged),
-  };
+  });
 }
 
 const KNOWN_OPTIONS: Readonly<Record<keyof JobOptions<never, never>, true>> = {

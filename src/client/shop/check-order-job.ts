@@ -1,4 +1,5 @@
 import type { OrderEventKind, OrderJob } from '../../core/machine/features/shop/shop-types.ts';
+import { checkRelease } from '../../lib/base/check-release.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
@@ -45,6 +46,7 @@ export function checkOrderJob(kind: OrderEventKind, job: AnyJob): void {
  * @throws StoreError BAD_REQUEST
  */
 export function requireJob(job: AnyJob, call: string): void {
+  checkRelease(job, 'job');
   if (isObject(job) && 'job' in job && 'signals' in job)
     throw badRequest(
       `${call} takes a job, not a workflow`,

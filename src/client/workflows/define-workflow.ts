@@ -6,6 +6,7 @@ import type { HistoryDetail } from '../../core/machine/features/queue/run-types.
 import type { RunStart } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
+import { markRelease } from '../../lib/base/check-release.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { readUntypedOptions } from '../../lib/base/read-options.ts';
 import { requireArgument } from '../../lib/base/require-argument.ts';
@@ -173,7 +174,15 @@ export function defineWorkflow<
   const shapes = Object.entries<JobSchema | true>(signals ?? {}).map(
     ([signal, schema]) => [signal, signalShape(signal, schema)] as const,
   );
-  return { name, version, deadlineMs, addFields, overlap, job: { ...job, output }, signals: new Map(shapes) };
+  return markRelease({
+    name,
+    version,
+    deadlineMs,
+    addFields,
+    overlap,
+    job: { ...job, output },
+    signals: new Map(shapes),
+  });
 }
 
 /** Returns the field that makes a message a run of this workflow. */

@@ -3,6 +3,7 @@ import type { Collection } from '../../../../src/client/collection/collection.ts
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
 import { ownValue } from '../../../../src/client/collection/plain-objects.ts';
+import { checkRelease } from '../../../../src/lib/base/check-release.ts';
 import { importModule } from '../../../../src/lib/files/import-module.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { badUsage } from '../../../output/failure.ts';
@@ -37,6 +38,7 @@ export async function loadDefinition(
   name: string,
 ): Promise<DefinedCollection<UntypedCollection>> {
   const exported = Object.values(await importModule(file));
+  for (const each of exported) checkRelease(each, 'definition');
   const defined = exported.find(
     (each) => ownValue(each, 'name') === name && ownValue(each, 'shape') !== undefined,
   );

@@ -1,3 +1,4 @@
+import { markRelease } from '../../../lib/base/check-release.ts';
 import { checkArguments, readUntypedOptions } from '../../../lib/base/read-options.ts';
 import { requireArgument } from '../../../lib/base/require-argument.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
@@ -200,7 +201,7 @@ export function defineMachine<
   const commandReaders = readersOf(commands);
   const queryReaders = readersOf(queries);
   const kinds = [...Object.entries(commands), ...Object.entries(queries)];
-  return {
+  return markRelease<DefinedMachine<Definition>>({
     name,
     plainKinds: new Set(kinds.filter(([, { isPlain }]) => isPlain === true).map(([kind]) => kind)),
     boundedKinds: new Set(
@@ -227,7 +228,7 @@ export function defineMachine<
     commandShape: shapeOf(commands),
     queryShape: shapeOf(queries),
     ...withoutUndefined({ version, previous, migrations, expire, nextDeadlineMs }),
-  };
+  });
 }
 
 function parserOf<Map extends FieldMap>(map: Map): (fields: Fields) => BodyOf<Map> {
