@@ -6,12 +6,12 @@ import { join } from 'node:path';
 /** Placeholder that `git archive` and GitHub's source archives replace with the commit hash. */
 const EXPORTED = '$Format:%H$';
 
-/** Writes dist/package/release.json for the build in `root`, unless the file is up to date. */
-export function writeRelease(root) {
+/** Writes dist/package/release.json below `target` for the sources in `root`, unless the file is up to date. */
+export function writeRelease(root, target = root) {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const commit = commitOf(root);
   const text = `${JSON.stringify({ version: commit === undefined ? version : `${version}+${commit}` })}\n`;
-  const path = join(root, 'dist', 'package', 'release.json');
+  const path = join(target, 'dist', 'package', 'release.json');
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text);
 }
 

@@ -22,7 +22,7 @@ export interface Sample extends CodeBlock {
 }
 
 /**
- * All samples in the manual, in page order, except the one that needs PostgreSQL (see test/system/peers/postgres), and the
+ * All samples in the manual, in page order, except those that need PostgreSQL or the client's package, the
  * tutorial's application, the services that ship orders and the integrations, which have their own tests.
  */
 export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
@@ -30,7 +30,7 @@ export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
   .filter(
     ({ page, text }) =>
       ![TUTORIAL, FRAMEWORKS, SERVICES_AND_ORDERS, ...INTEGRATIONS].includes(page) &&
-      !text.includes("from 'pg'"),
+      !/from '(pg|kvorum-client)'/.test(text),
   )
   .filter(({ file }) => file !== 'shipping.mjs')
   .map((block) => {

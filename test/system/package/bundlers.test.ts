@@ -1,16 +1,18 @@
-/** Tests the client in applications that are bundled for a server, or tested under Jest, with those tools' defaults. */
+/** Tests the client of both packages in applications that are bundled for a server, or tested under Jest, with those tools' defaults. */
 
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
+import { pack, packClient } from './installed.ts';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
+/** Each has a project of its own in a directory with its name, below the tools. */
+const PACKAGES = ['kvorum', 'kvorum-client'];
 const directory = temporaryDirectory();
 const cluster = join(directory, 'cluster');
 const env: Record<string, string | undefined> = { ...process.env };
@@ -66,7 +68,16 @@ test('SQL works', async () => {
   'page.test.js': `/** @jest-${PAGE} */\n${JEST}`,
 };
 
-async function run(program: string, args: readonly string[], cwd = directory): Promise<string> {
+/** Returns a file as a user of `kvorum-client` writes it. */
+function withClientImports(text: string): string {
+  return text.replaceAll(/'kvorum(?:\/client)?(\/service)?'/g, "'kvorum-client$1'");
+}
+
+async function run(
+  program: string,
+  args: readonly string[],
+  cwd = join(directory, 'kvorum'),
+): Promise<string> {
   try {
     const { stdout, stderr } = await promisify(execFile)(program, args, { cwd, env });
     return stdout.trim() || stderr;
@@ -77,12 +88,6 @@ async function run(program: string, args: readonly string[], cwd = directory): P
 }
 
 beforeAll(async () => {
-  for (const [name, content] of Object.entries(FILES)) writeFileSync(join(directory, name), content);
-  await run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', directory], ROOT);
-  const tarball = present(
-    readdirSync(directory).find((name) => name.endsWith('.tgz')),
-    'npm has packed it',
-  );
   const tools = [
     'esbuild@0.28',
     'webpack@5',
@@ -93,7 +98,17 @@ beforeAll(async () => {
     'jest-environment-jsdom@30',
     'typescript@5',
   ];
-  await run('npm', ['install', '--silent', '--no-audit', '--no-fund', `./${tarball}`, ...tools]);
+  const install = ['install', '--silent', '--no-audit', '--no-fund'];
+  writeFileSync(join(directory, 'package.json'), FILES['package.json']);
+  await run('npm', [...install, ...tools], directory);
+  for (const name of PACKAGES) {
+    const [project, isWhole] = [join(directory, name), name === 'kvorum'];
+    mkdirSync(project);
+    for (const [file, text] of Object.entries(FILES))
+      if (isWhole || file !== 'sql.test.js')
+        writeFileSync(join(project, file), isWhole ? text : withClientImports(text));
+    await run('npm', [...install, await (isWhole ? pack : packClient)(project)], project);
+  }
   const port = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   env['KVORUM_ENDPOINTS'] = [0, 1, 2].map((n) => `127.0.0.1:${port + n}`).join(',');
   await run('npx', [
@@ -113,7 +128,7 @@ afterAll(async () => {
   await run('npx', ['--no', 'kvorum', 'cluster', 'stop', '--dir', cluster]);
 });
 
-test.each([
+const BUNDLERS = [
   [
     'esbuild',
     'bundle.js',
@@ -125,37 +140,58 @@ test.each([
     (from: string, to: string) => ['--mode=production', '--target=node', '--entry', from, '-o', to],
   ],
   ['ncc', '', (from: string, to: string) => ['build', from, '-o', to]],
-])('an application bundled by %s works without its npm packages', async (tool, output, flags) => {
-  // A bundler that supports `require` in one output format supports it in all.
-  for (const program of tool === 'esbuild' ? ['imports.mjs', 'requires.cjs'] : ['imports.mjs']) {
-    const out = join(directory, `${tool}-${program}`);
-    await run('npx', [tool, ...flags(`./${program}`, out)]);
-    const alone = temporaryDirectory();
-    mkdirSync(join(alone, 'app'));
-    const file =
-      output ||
-      present(
-        readdirSync(out).find((name) => /^index\.[cm]?js$/.test(name)),
-        'it is built',
-      );
-    copyFileSync(join(out, file), join(alone, 'app', basename(file)));
-    expect(await run(process.execPath, [file], join(alone, 'app'))).toBe('object object object\nworks');
-  }
+] as const;
+
+test.each(PACKAGES.flatMap((name) => BUNDLERS.map((bundler) => [name, ...bundler] as const)))(
+  'an application of %s, bundled by %s, works without its npm packages',
+  async (name, tool, output, flags) => {
+    // A bundler that supports `require` in one output format supports it in all.
+    for (const program of tool === 'esbuild' ? ['imports.mjs', 'requires.cjs'] : ['imports.mjs']) {
+      const out = join(directory, `${name}-${tool}-${program}`);
+      await run('npx', [tool, ...flags(`./${program}`, out)], join(directory, name));
+      const alone = temporaryDirectory();
+      mkdirSync(join(alone, 'app'));
+      const file =
+        output ||
+        present(
+          readdirSync(out).find((each) => /^index\.[cm]?js$/.test(each)),
+          'it is built',
+        );
+      copyFileSync(join(out, file), join(alone, 'app', basename(file)));
+      expect(await run(process.execPath, [file], join(alone, 'app'))).toBe('object object object\nworks');
+    }
+  },
+);
+
+test.each([
+  ['kvorum', 3],
+  ['kvorum-client', 2],
+])('%s works under Jest, with fake timers and under jsdom', async (name, count) => {
+  expect(await run('npx', ['jest', '--ci'], join(directory, name))).toContain(`Tests:       ${count} passed`);
 });
 
-test('the client and SQL work under Jest, with fake timers and under jsdom', async () => {
-  expect(await run('npx', ['jest', '--ci'])).toContain('Tests:       3 passed');
-});
+test.each(PACKAGES)(
+  'TypeScript finds the types of %s in a CommonJS project that ignores `exports`',
+  async (name) => {
+    const settings = ['--module', 'commonjs', '--moduleResolution', 'node10', '--target', 'es2022'];
+    const compiled = run(
+      'npx',
+      ['tsc', ...settings, '--skipLibCheck', '--noEmit', 'typed.ts'],
+      join(directory, name),
+    );
+    // A failed import would be reported as the first error.
+    await expect(compiled).rejects.toThrow(/typed\.ts\ntyped\.ts\(4,14\): error TS2322/);
+  },
+);
 
-test('TypeScript finds the types in a CommonJS project that ignores the `exports` field', async () => {
-  const settings = ['--module', 'commonjs', '--moduleResolution', 'node10', '--target', 'es2022'];
-  const compiled = run('npx', ['tsc', ...settings, '--skipLibCheck', '--noEmit', 'typed.ts']);
-  // A failed import would be reported as the first error.
-  await expect(compiled).rejects.toThrow(/typed\.ts\ntyped\.ts\(4,14\): error TS2322/);
-});
-
-test('Node gets the same classes through import and through require', async () => {
-  const program = `import { StoreError } from 'kvorum'; import { createRequire } from 'node:module';
-    console.log(createRequire(import.meta.url)('kvorum').StoreError === StoreError);`;
-  expect(await run(process.execPath, ['--input-type=module', '--no-warnings', '-e', program])).toBe('true');
+test.each(PACKAGES)('Node gets the same classes of %s through import and through require', async (name) => {
+  const program = `import { StoreError } from '${name}'; import { createRequire } from 'node:module';
+    console.log(createRequire(import.meta.url)('${name}').StoreError === StoreError);`;
+  expect(
+    await run(
+      process.execPath,
+      ['--input-type=module', '--no-warnings', '-e', program],
+      join(directory, name),
+    ),
+  ).toBe('true');
 });

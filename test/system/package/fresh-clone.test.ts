@@ -111,6 +111,13 @@ test('npm test adds the other packages, and leaves the files of the running clus
   expect(await kvorum('get', 'hello')).toBe('world');
 });
 
+test("the manual's commands build the client's tarball, which `npm start` and `npm test` have not built", async () => {
+  expect(existsSync(join(clone, 'dist/client'))).toBe(false);
+  const block = codeBlocks('src/docs/start/installation.md').find(({ text }) => text.includes('pack:client'));
+  await runIn(clone, 'sh', ['-ec', block!.text]);
+  expect(await runIn(clone, 'tar', ['-tzf', 'kvorum-client.tgz'])).toContain('package/dist/package/index.js');
+});
+
 test('vitest alone tests an edited source, also through the bundle', async () => {
   const files = {
     'test/core/raft/quorum.test.ts': 'src/core/raft/quorum.ts',

@@ -46,6 +46,13 @@ export async function pack(directory: string): Promise<string> {
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.tgz')) ?? '');
 }
 
+/** Writes the tarball of `kvorum-client` into a directory, and returns its path. */
+export async function packClient(directory: string): Promise<string> {
+  await runIn(ROOT, process.execPath, ['cluster/build/setup.mjs', '--no-install', '--only', 'client']);
+  const name = await runIn(directory, 'npm', ['pack', '--silent', join(ROOT, 'dist/client')]);
+  return join(directory, name);
+}
+
 /**
  * Starts three nodes with a project's command, and puts a value. Returns the value as `get` and `watch` report it.
  *

@@ -82,12 +82,23 @@ async function fetchStatus(ports: readonly number[], path: string, ca: Buffer): 
   return 'no gateway responds';
 }
 
+/** Returns the status of a read through the etcd API; undefined without a response. */
+function readThroughEtcd(port: number, tls: object): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    const options = { host: '127.0.0.1', port, path: '/v3/kv/range', method: 'POST', agent: false, ...tls };
+    request(options, (response) => resolve(response.resume().statusCode))
+      .on('error', () => resolve(undefined))
+      .end(JSON.stringify({ key: btoa('a') }));
+  });
+}
+
 test('no request fails in a rolling upgrade of a secured site', async () => {
   const { program: last, library } = await builtCommit(RELEASES.at(-1)!.commit);
   const cwd = temporaryDirectory();
-  const ports = await freePorts(12);
+  const ports = await freePorts(15);
   const nodes = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const gateways = ports.slice(3, 6);
+  const etcdPorts = ports.slice(12);
   const access = { KVORUM_ENDPOINTS: nodes.join(), KVORUM_CA: 'kvorum-site/ca.pem', KVORUM_TIMEOUT: '60s' };
   const env = {
     ...access,
@@ -101,7 +112,9 @@ test('no request fails in a rolling upgrade of a secured site', async () => {
   await type(
     last,
     `kvorum init --service search --hosts ${nodes.join()} --names '' --backups ''
-    sed -i "s|/srv/search|$PWD|; s|server.js|server.mjs|; s|^services:|&\\n${WORKER}|; s|^  search:|&\\n${ACCESS}|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml`,
+    sed -i "s|/srv/search|$PWD|; s|server.js|server.mjs|; s|^services:|&\\n${WORKER}|; s|^  search:|&\\n${ACCESS}|; s|/var/lib/kvorum|data|; /http-port/d; /metrics-port/d; s|0.0.0.0|127.0.0.1|" kvorum-site/kvorum.yaml
+    echo 'etcd: { tls-client-ca: ca.pem }' >> kvorum-site/kvorum.yaml
+    kvorum cert client reader --ca kvorum-site/ca.pem --ca-key kvorum-site/ca-key.pem`,
   );
   const startHost = (program: string, at: number): Running => {
     const listening = {
@@ -112,6 +125,7 @@ test('no request fails in a rolling upgrade of a secured site', async () => {
     const variables = {
       ...Object.fromEntries(Object.entries(listening).map(([name, port]) => [name, String(port)])),
       KVORUM_GATEWAY_NOTICE: '1s',
+      KVORUM_ETCD_LISTEN: `127.0.0.1:${etcdPorts[at]}`,
       LIBRARY: pathToFileURL(library).href,
       BETTER_AUTH: pathToFileURL(createRequire(import.meta.url).resolve('better-auth')).href,
       GATEWAYS: gateways.join(),
@@ -139,17 +153,32 @@ test('no request fails in a rolling upgrade of a secured site', async () => {
   await until('authentication', () => hosts.some((host) => host.stderr().includes('authentication is on')));
   await type(
     last,
-    `kvorum login operator --password-file kvorum-site/operator.password\nkvorum gateway apply gateway.json --yes`,
+    `kvorum login operator --password-file kvorum-site/operator.password
+    kvorum gateway apply gateway.json --yes
+    kvorum role add reader --own kv:a
+    kvorum user add reader --role reader --no-password
+    kvorum user grant site reader`,
   );
   await untilWhole();
 
   const ca = readFileSync(join(cwd, 'kvorum-site/ca.pem'));
   const statuses: string[] = [];
+  const etcdStatuses = etcdPorts.map((): (number | undefined)[] => []);
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const load = PATHS.map(async (path) => {
     for (let turn = 0; !stop.signal.aborted; turn++) {
       statuses.push(await fetchStatus([...gateways.slice(turn % 3), ...gateways], path, ca));
+      await sleep(50);
+    }
+  });
+  const identity = {
+    cert: readFileSync(join(cwd, 'reader.pem')),
+    key: readFileSync(join(cwd, 'reader-key.pem')),
+  };
+  const etcdLoad = etcdPorts.map(async (port, at) => {
+    while (!stop.signal.aborted) {
+      etcdStatuses[at]?.push(await readThroughEtcd(port, { ca, ...identity }));
       await sleep(50);
     }
   });
@@ -174,7 +203,11 @@ test('no request fails in a rolling upgrade of a secured site', async () => {
   await moreRequests();
   await untilWhole();
   expect(await check()).toMatch(/^logins +ready/m);
+  await until('all etcd servers', () => etcdStatuses.every((each) => each.at(-1) === 200));
   stop.abort();
-  await Promise.all(load);
+  await Promise.all([...load, ...etcdLoad]);
+  // A server that restarts is unavailable, but never denies its caller.
+  expect(etcdStatuses.flat().filter((status) => status === 401 || status === 403)).toEqual([]);
+  expect(await type(PROGRAM, 'kvorum user show etcd@site')).toContain('admin');
   expect([...new Set(statuses)].filter((status) => status !== '200')).toEqual([]);
 });

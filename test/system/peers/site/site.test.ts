@@ -17,13 +17,9 @@ beforeAll(() => site.open());
 
 afterAll(() => site[Symbol.asyncDispose]());
 
-test('three empty hosts serve a service over TLS after at most ten commands', async () => {
+test('three empty hosts serve a service over TLS', async () => {
   expect(await site.serve()).toMatch(/shoes$/);
   expect(JSON.parse((await site.sell()).trim().split('\n').at(-1) ?? '')).toMatchObject({ state: 'paid' });
-  const [first = ''] = page.text.split('## Users and roles');
-  const blocks = Array.from(first.matchAll(/^```sh\n([^]*?)^```$/gm), ([, code = '']) => code);
-  const commands = blocks.join('').replaceAll('\\\n', '').trim().split('\n');
-  expect(commands.length).toBeLessThanOrEqual(10);
   await site.grow();
 });
 

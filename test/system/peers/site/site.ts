@@ -33,17 +33,28 @@ export class Site implements AsyncDisposable {
 
   /** Follows the page until its service responds, and returns the response. The site also has the shop, as a load of writes. */
   async serve(): Promise<string> {
-    await this.type(this.page.commands('kvorum init').replace(' --no-shop', ''));
-    await this.install();
-    const [logIn = ''] = this.page.commands('gateway apply').split('\n');
+    await this.type(this.page.commands('kvorum init --service').replace(' --no-shop', ''));
+    await this.deploy();
+    await this.logIn();
+    await this.untilRegistered(['kvorum-gateway', 'search', 'users', 'products', 'orders']);
+    return this.type(this.page.commands('gateway apply'));
+  }
+
+  /** Copies the site's files from the first host to the others, and installs them on all three. */
+  async deploy(): Promise<void> {
+    await this.type(this.page.commands('scp').replace(/^kvorum init .*/, ''));
+    await this.install(this.machines.hosts.slice(0, 3));
+  }
+
+  /** Logs in as the administrator, once the hosts have created that user. */
+  async logIn(): Promise<void> {
+    const [logIn = ''] = this.page.commands('kvorum login').split('\n');
     await this.machines.until('a login', () =>
       this.type(logIn).then(
         () => true,
         () => false,
       ),
     );
-    await this.#untilRegistered(['kvorum-gateway', 'search', 'users', 'products', 'orders']);
-    return this.type(this.page.commands('gateway apply'));
   }
 
   /** Places and pays an order in the shop, and returns the last response. */
@@ -99,7 +110,8 @@ export class Site implements AsyncDisposable {
     return (JSON.parse(text) as { readonly pid: number }).pid;
   }
 
-  async #untilRegistered(services: readonly string[]): Promise<void> {
+  /** Waits until each of these services has at least two instances. */
+  async untilRegistered(services: readonly string[]): Promise<void> {
     await this.machines.until(services.join(', '), async () => {
       const list = await this.command('service list');
       return services.every((name) => new RegExp(`^${name} +[23] `, 'm').test(list));
