@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { Definitions } from '../../src/apps/api/definitions.ts';
 import * as first from '../../src/index.ts';
@@ -100,7 +100,8 @@ test.each([
     await using cluster = await InProcessCluster.start(1);
     await using store = other.connect(cluster.address(1));
     await using client = memoryStore();
-    await using server = createServer().listen(0, '127.0.0.1');
+    const server = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
     const collection = other.defineCollection('notes', { schema: z.object({ id: z.number() }), key: 'id' });
     const machine = other.defineMachine({ name: 'empty', commands: {}, queries: {} });
     const uses: Record<string, () => unknown> = {

@@ -93,7 +93,7 @@ await using _runs = client.workflow(order).work(
   { signals: false },
 );
 await client.workflow(order).start({}, { id: 'one' });
-const doubled: number = await client.job(double).run({ by: result });
+const doubled: number = await client.job(double).result(await client.job(double).send({ by: result }));
 console.log(isRefused, doubled, await client.workflow(order).result('one'));
 `;
 
@@ -220,7 +220,7 @@ test("the sample program works with either package, and `kvorum api` serves the 
         ({ status }) => status < 500 && status,
         () => false as const,
       );
-    expect([await until('the API', () => post(2)), await post(1)]).toEqual([201, 422]);
+    expect([await until('the API', () => post(2)), await post(1)]).toEqual([201, 400]);
   } finally {
     api.kill('SIGKILL');
     await exit;
