@@ -43,11 +43,13 @@ test('three empty hosts run only the store after at most ten commands, and back 
   expect(await site.command('service list')).not.toMatch(/gateway|orders/);
 });
 
-test('`kvorum dashboard` serves its page', async () => {
+test('`kvorum dashboard` serves its page to the administrator', async () => {
   const [port] = await freePorts(1);
   const output = startOn(machines.host(1).host, `kvorum dashboard --port ${port}`);
   const [url] = await until('the dashboard', () => /http:\S+/.exec(output()) ?? false);
-  expect(await (await probe(url)).text()).toContain('<title>');
+  const password = (await site.type('cat kvorum-site/operator.password')).trim();
+  const headers = { authorization: `Basic ${btoa(`operator:${password}`)}` };
+  expect(await (await probe(url, { headers })).text()).toContain('<title>');
 });
 
 test("a service puts, gets and watches as its own user over TLS, through the loss of the leader's host", async () => {
