@@ -6,6 +6,14 @@ const WORKSPACE = join(import.meta.dirname, 'client');
 /** Matches a statement of src/index.ts, or of its declarations, that exports a part of the server. */
 const SERVER_EXPORT = /^export (?:type )?\{[^}]*\} from '\.\/node\/.*';\n/gm;
 const RELATIVE_IMPORT = /(?:from |import\()['"](\.\.?\/[^'"]+)\.ts['"]/g;
+/**
+ * Where the entry points get their types. TypeScript takes the first target that exists, and so the types of `kvorum` if
+ * that is installed too. Otherwise its classes and the client's would be incompatible, since they have private fields.
+ */
+const TYPE_IMPORTS = {
+  '#index': ['kvorum', './dist/src/index.d.ts'],
+  '#service': ['kvorum/service', './dist/src/service/join.d.ts'],
+};
 
 /** Makes src/index.ts the client's entry point, so that both packages get each new export. */
 export const WITHOUT_SERVER = {
@@ -25,13 +33,11 @@ export function writeClientFiles(root, target) {
   const ranges = Object.fromEntries(
     Object.keys(dependencies).map((each) => [each, whole.dependencies[each]]),
   );
-  const complete = { name, version, license, ...rest, dependencies: ranges, engines };
+  const complete = { name, version, license, ...rest, imports: TYPE_IMPORTS, dependencies: ranges, engines };
   writeFileSync(join(target, 'package.json'), `${JSON.stringify(complete, undefined, 2)}\n`);
   copyFileSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
   copyFileSync(join(WORKSPACE, 'README.md'), join(target, 'README.md'));
   copyDeclarations(root, target, ['dist/src/index.d.ts', 'dist/src/service/join.d.ts']);
-  // Two declarations of a class with private fields are different types. So these files take the declarations of
-  // `kvorum` if it is installed too, through the fallbacks in the manifest's `imports`.
   const index = readFileSync(join(target, 'dist/src/index.d.ts'), 'utf8');
   writeFileSync(
     join(target, 'dist/package/index.d.ts'),

@@ -15,7 +15,10 @@ export function typedCommands(page: string): readonly string[] {
     .flatMap((block) => block.text.replaceAll('\\\n', ' ').split('\n'));
   // The generated reference quotes help texts and doc comments, which name commands without `npx`.
   const text = page.startsWith('src/docs/reference/') ? handwritten(page) : prose(page);
-  const inline = Array.from(text.matchAll(/`([^`\n]+)`/g), ([, code = '']) => code);
+  // The word alone names the package.
+  const inline = Array.from(text.matchAll(/`([^`\n]+)`/g), ([, code = '']) => code).filter(
+    (code) => code !== 'kvorum',
+  );
   return [...blocks, ...inline]
     .map((line) => line.replaceAll(/^\$ |\s+#.*$/g, '').trim())
     .filter((line) => /^(\w+=\S+ )*((npx )?kvorum(?= |$)|npm (start|test|run)\b)/.test(line));

@@ -100,6 +100,8 @@ console.log(isRefused, doubled, await client.workflow(order).result('one'));
 /** What the client's package may install at most, in packages and in bytes on disk. */
 const CLIENT_BUDGET = { packages: 15, bytes: 13.5e6 };
 
+const withClient = (text: string): string => text.replace("'kvorum'", "'kvorum-client'");
+
 const run = (program: string, args: readonly string[], options: object = {}): Promise<string> =>
   runIn(project, program, args, options);
 
@@ -110,7 +112,6 @@ beforeAll(async () => {
   await createInstalledProject(project, ['@types/node@26', 'zod@4', ...compilers, tarball]);
   writeFileSync(join(project, 'counter.ts'), COUNTER);
   writeFileSync(join(project, 'program.ts'), PROGRAM);
-  const withClient = (text: string): string => text.replace("'kvorum'", "'kvorum-client'");
   writeFileSync(join(project, 'client-counter.ts'), withClient(COUNTER));
   writeFileSync(join(project, 'definitions.ts'), DEFINITIONS);
   writeFileSync(join(project, 'both.ts'), BOTH);

@@ -185,7 +185,7 @@ export const LINES: Readonly<Record<string, readonly string[]>> = {
   'user disable': ['ann'],
   'user enable': ['ann'],
   'user delete': ['ann'],
-  'role add': ['new --read kv:a'],
+  'role add': ['new --read kv:a', 'new --service search'],
   'role grant': ['clerk --read kv:a'],
   'role revoke': ['clerk --read kv:k/'],
   'role show': ['clerk'],

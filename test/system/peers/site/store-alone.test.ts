@@ -30,6 +30,11 @@ function startOn(host: Host, line: string): () => string {
   return () => readFileSync(log, 'utf8');
 }
 
+/** Returns the lines that the page's program has printed, without warnings. */
+function printed(output: string): readonly string[] {
+  return output.split('\n').filter((line) => /^(10|put \d+)$/.test(line));
+}
+
 test('three empty hosts run only the store after at most ten commands, and back it up', async () => {
   const [first = ''] = page.text.split('## Add a gateway');
   const blocks = Array.from(first.matchAll(/^```sh\n([^]*?)^```$/gm), ([, code = '']) => code);
@@ -79,7 +84,6 @@ test("a service puts, gets and watches as its own user over TLS, through the los
   const after = startOn(host, program);
   const [last] = await until('the last event', () => /^put \d+$/m.exec(after()) ?? false);
   await until('the first watch', () => before().includes(last));
-  const printed = (output: string) => output.split('\n').filter((line) => /^(10|put \d+)$/.test(line));
   expect(printed(after())).toEqual(['10', last]);
   expect(printed(before())).toEqual(['10', expect.stringMatching(/^put/), `put ${revision}`, last]);
   await machines.boot(leader!);
