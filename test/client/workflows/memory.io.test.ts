@@ -79,6 +79,30 @@ test.each([
   expect((await flow.getRun('held'))?.state).toBe('completed');
 });
 
+test('a run that is cancelled before its first turn ends, although a consumer holds it while results use up the budget', async () => {
+  captureWarnings();
+  const store = open();
+  const [flow, queue] = [store.workflow(report), store.queue('report')];
+  const large = flow.work(() => 'x'.repeat(20_000), ALONE);
+  await flow.start({});
+  await store.runDueJobs();
+  await large.close();
+  await flow.start({}, { id: 'run' });
+  const receive = (fields: object) =>
+    store
+      .machine('kvorum-queue')
+      .command({ kind: 'receive', queue: 'report', max: 1, finishMs: 1_000, ...fields });
+  // A worker receives the run, and dies. The next consumer is no worker of the workflow.
+  await receive({ workflow: { version: 1 } });
+  await flow.cancel('run');
+  await queue.configure({ bytesMax: 15_000 });
+  store.advance(2_000);
+  await receive({});
+  flow.work(() => '', ALONE);
+  await store.runDueJobs();
+  expect((await flow.getRun('run'))?.state).toBe('cancelled');
+});
+
 test('held runs continue although the first of them is cancelled as the budget frees up', async () => {
   const store = open();
   const [flow, queue] = [store.workflow(report), store.queue('report')];
