@@ -68,6 +68,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     logout: async () => (await import('./commands/security/logout.ts')).addLogoutCommand,
     whoami: async () => (await import('./commands/security/whoami.ts')).addWhoamiCommand,
     auth: async () => (await import('./commands/security/auth/auth.ts')).addAuthCommand,
+    secret: async () => (await import('./commands/security/secret.ts')).addSecretCommand,
     quota: async () => (await import('./commands/security/quota.ts')).addQuotaCommand,
     audit: async () => (await import('./commands/security/audit/audit.ts')).addAuditCommand,
     cert: async () => (await import('./commands/security/cert/cert.ts')).addCertCommand,

@@ -1,5 +1,6 @@
 import { Client } from '../../src/client/client.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
+import { withCommandEnvironment } from '../context.ts';
 import { type ConfirmFlags, isConfirmed } from '../input/confirm.ts';
 import { noteWarning } from '../output/output.ts';
 import type { CliContext } from './data-command.ts';
@@ -47,7 +48,9 @@ export async function checkDryRun<Context extends Connected, Result>(
 export function withDryRunClient<Context extends Connected>(connected: Context): Context {
   return {
     ...connected,
-    client: new Client({}, new DryRunChannel(connected.client.channel, connected.call)),
+    client: withCommandEnvironment(
+      () => new Client({}, new DryRunChannel(connected.client.channel, connected.call)),
+    ),
   };
 }
 

@@ -70,9 +70,10 @@ export async function isConfirmed(
 export async function isExplicitlyConfirmed(
   flags: ConfirmFlags,
   look: Parameters<typeof isConfirmed>[1],
+  warning = 'This cannot be undone.',
 ): Promise<boolean> {
   if (flags.yes === true || flags.dryRun === true || canAsk()) return isConfirmed(flags, look);
-  const advice = 'This cannot be undone. Preview it with --dry-run, and confirm it with --yes.';
+  const advice = `${warning} Preview it with --dry-run, and confirm it with --yes.`;
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, 'nothing was changed', advice);
 }
 

@@ -1,4 +1,3 @@
-import type { KeyValue } from '../../src/client/kv/key-value.ts';
 import { context } from '../context.ts';
 import { printJson, toJsonBytes } from './output.ts';
 
@@ -12,8 +11,8 @@ export function printValue(value: Uint8Array): void {
 export function printPrevious(
   { json }: { readonly json?: boolean },
   result: object,
-  previous: KeyValue | undefined,
+  previous: Uint8Array | undefined,
 ): void {
-  if (json === true) printJson({ ...result, previous: previous && toJsonBytes(previous.value) });
-  else if (previous !== undefined) printValue(previous.value);
+  if (json === true) printJson({ ...result, previous: previous && toJsonBytes(previous) });
+  else if (previous !== undefined) printValue(previous);
 }

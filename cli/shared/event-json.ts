@@ -1,5 +1,6 @@
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
 import { type JsonBytes, toJsonBytes } from '../output/output.ts';
+import type { Mask } from './mask-secrets.ts';
 
 interface EventJson {
   readonly kind: KvEvent['kind'];
@@ -15,15 +16,15 @@ interface EventJson {
 }
 
 /** Converts a key change to its JSON output. The fields are stable across releases. */
-export function eventJson(event: KvEvent): EventJson {
-  const { kind, keyBytes, revision, version, value, expired, previous } = event;
+export function eventJson(event: KvEvent, mask: Mask): EventJson {
+  const { kind, keyBytes, revision, version, entry, expired, previous } = event;
   return {
     kind,
     key: toJsonBytes(keyBytes),
     revision,
     version,
     ...(expired && { expired }),
-    ...(value !== undefined && { value: toJsonBytes(value) }),
-    ...(previous !== undefined && { previous: toJsonBytes(previous.value) }),
+    ...(entry !== undefined && { value: toJsonBytes(mask(entry)) }),
+    ...(previous !== undefined && { previous: toJsonBytes(mask(previous)) }),
   };
 }

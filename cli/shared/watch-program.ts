@@ -14,7 +14,7 @@ import { badUsage, reportFailure } from '../output/failure.ts';
 import { note } from '../output/output.ts';
 import { bursts } from './bursts.ts';
 import { readRevision } from './read-revision.ts';
-import { streamEvents, type StreamFlags, type WatchEventHandler } from './watch-stream.ts';
+import { streamEvents, type StreamFlags } from './watch-stream.ts';
 
 /** The input of one run of the program. */
 export interface ProgramInput {
@@ -75,7 +75,7 @@ export function runForBursts(
 export function programRunner(
   program: readonly string[],
   connection: ProgramConnection,
-): WatchEventHandler<ProgramInput> {
+): (input: ProgramInput, signal: AbortSignal) => Promise<number | undefined> {
   let hasStarted = false;
   return async (input, signal) => {
     const failureStatus = await runOnce(program, connection, input, signal);

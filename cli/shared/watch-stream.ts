@@ -17,6 +17,7 @@ export interface StreamFlags extends DataFlags {
 export type WatchEventHandler<Event> = (
   event: Event,
   signal: AbortSignal,
+  client: Client,
 ) => void | Promise<number | undefined>;
 
 /** Opens a watch that is cancelled when the signal is aborted. */
@@ -37,7 +38,7 @@ export function streamEvents<Event>(
     async ({ client, call, signal }) => {
       const { wait: waitMs = Infinity } = flags;
       using waiting = new AbortScope(signal).abortAfter(waitMs);
-      const isOver = (): boolean => waiting.signal.aborted && !signal.aborted;
+      const hasTimedOut = (): boolean => waiting.signal.aborted && !signal.aborted;
       try {
         const events = open(client, waiting.signal);
         await client.ready({ ...call, signal: waiting.signal });
@@ -45,14 +46,14 @@ export function streamEvents<Event>(
         reporter.begin();
         if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
         for await (const event of events) {
-          if (isOver()) break;
-          const status = await take(event, signal);
+          if (hasTimedOut()) break;
+          const status = await take(event, signal, client);
           if (status !== undefined) return context().setExitStatus(status);
         }
       } catch (error) {
-        if (!isOver()) throw error;
+        if (!hasTimedOut()) throw error;
       }
-      if (!isOver()) return;
+      if (!hasTimedOut()) return;
       const advice = 'The watch ends successfully only once it reaches its --limit.';
       const message = `the wait of ${durationText(waitMs)} has expired`;
       throw new StoreError('TIMEOUT', message, { advice, outcome: 'not-applied' });

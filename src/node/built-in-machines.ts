@@ -16,6 +16,7 @@ import { lease } from '../core/machine/store/lease/lease.ts';
 import { lock } from '../core/machine/store/lock/lock.ts';
 import { createMvcc } from '../core/machine/store/mvcc/mvcc.ts';
 import { quota } from '../core/machine/store/quota/quota.ts';
+import { secrets } from '../core/machine/store/secrets/secrets.ts';
 
 /**
  * Creates the state machines that every node runs.
@@ -38,6 +39,7 @@ export function builtInMachines(limits?: { readonly valueBytesMax: number }): re
     queue,
     quota,
     registry,
+    secrets,
     createShop(jobQueues),
     spare,
   ];

@@ -52,7 +52,7 @@ test('no group passes a verb to a default subcommand that changes something', as
   expect(groups.map((each) => each.name()).sort()).toEqual(['consul', 'elect', 'etcd', 'gateway', 'lock']);
   for (const group of groups)
     for (const line of [`${group.name()} status`, `${group.name()} stop x`])
-      expect(await runnerOf(cluster.endpoints)(line), line).toMatchObject({ status: 2, stdout: '' });
+      expect(await runnerOf(cluster.endpoints)(line), `for ${line}`).toMatchObject({ status: 2, stdout: '' });
 });
 
 test('a verb is a name before --, and in the long forms', async () => {
@@ -219,12 +219,12 @@ test('with --json, no dry run prints a value', async () => {
   };
   for (const [line, changes] of Object.entries(expected)) {
     const { stdout, stderr } = await kvorum(`${line} --dry-run --json`);
-    expect(stderr, line).toBe('');
-    expect(stdout, line).not.toContain('secret');
+    expect(stderr, `for ${line}`).toBe('');
+    expect(stdout, `for ${line}`).not.toContain('secret');
     const printed: readonly { key: string; action: string }[] = JSON.parse(stdout).changes;
     expect(
       printed.map(({ key, action }) => `${action} ${key}`),
-      line,
+      `for ${line}`,
     ).toEqual(changes);
   }
   expect(existsSync(join(cwd, 'out'))).toBe(false);
@@ -233,9 +233,9 @@ test('with --json, no dry run prints a value', async () => {
 test('lease list shows the grantee, and the locks that the caller may read', async () => {
   const { cluster, client } = await setUpNode();
   const { auth } = client;
-  const tokenOf = async (name: string, rights?: object): Promise<string> => {
-    if (rights !== undefined) await auth.addRole(name, rights);
-    await auth.addUser(name, { roles: [rights === undefined ? 'admin' : name] });
+  const tokenOf = async (name: string, permissions?: object): Promise<string> => {
+    if (permissions !== undefined) await auth.addRole(name, permissions);
+    await auth.addUser(name, { roles: [permissions === undefined ? 'admin' : name] });
     return Object(await auth.createToken(name)).token;
   };
   const root = await tokenOf('root');

@@ -40,7 +40,9 @@ test('each dependency has a caret range and is loaded, or is pinned to the versi
 test('the encryption library is loaded only on demand', () => {
   const scripts = readdirSync(PACKAGE).filter((name) => /\.c?js$/.test(name));
   const loads = scripts.flatMap((name) => read(name).match(/\w+[ (]"age-encryption"/g) ?? []);
-  expect(new Set(loads)).toEqual(new Set(['import("age-encryption"']));
+  expect(new Set(loads)).toEqual(new Set(['import("age-encryption"', '__import("age-encryption"']));
+  // The fast-loading bundles are scripts, in which only the loader's `__import` works.
+  for (const name of ['quick.cjs', 'quick-node.cjs']) expect(read(name).match(/.*\bimport\(".*/g)).toBeNull();
 });
 
 test('the licence of each bundled library is included', () => {

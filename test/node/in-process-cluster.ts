@@ -32,6 +32,8 @@ export class InProcessCluster implements AsyncDisposable {
   readonly nodes: Map<number, RunningNode> = new Map();
   readonly directories: Map<number, MemoryDirectory> = new Map();
   readonly events: LoggedEvent[] = [];
+  /** Whether the nodes that start next keep their storages in `path`, and not in memory. */
+  isOnDisk = false;
   readonly #limits: Partial<NodeLimits>;
   readonly #clients: RawClient[] = [];
   /** Directory for the few files that nodes write outside their storages. */
@@ -78,7 +80,7 @@ export class InProcessCluster implements AsyncDisposable {
     });
     const node = await startNode(
       { ...config, ...(protocol !== undefined && { protocol }) },
-      { log: this.#log(), openStorages: directory.open },
+      { log: this.#log(), ...(!this.isOnDisk && { openStorages: directory.open }) },
     );
     this.nodes.set(id, node);
     return node;

@@ -35,7 +35,11 @@ export async function readPrefixVariables(
       if (!isDirectoryMarker(entry) && !inner.some((other) => entry.key.startsWith(other)))
         winners.set(entry.key.slice(prefix.length), entry);
   }
-  return Object.fromEntries(Array.from(winners, ([name, entry]) => [name, valueOf(name, entry, ownNames)]));
+  const variables = Array.from(winners, async ([name, stored]) => {
+    const entry = await client.secrets.open(stored, call);
+    return isDirectoryMarker(entry) ? [] : [[name, valueOf(name, entry, ownNames)] as const];
+  });
+  return Object.fromEntries((await Promise.all(variables)).flat());
 }
 
 function valueOf(name: string, entry: KeyValue, ownNames: readonly string[]): string {

@@ -21,6 +21,7 @@ import {
   type TextRange,
   touchesInternalKeys,
 } from '../../shared/internal-keys.ts';
+import { readMask } from '../../shared/mask-secrets.ts';
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
 import { type Deletion, describeRange, findDeletions, keyDeletion } from './find-deletions.ts';
 
@@ -81,6 +82,7 @@ function deletedRange(keys: readonly string[], flags: DeleteFlags): TextRange | 
 
 /** Builds the confirmation prompt, including the values so that the user sees what will be lost. */
 async function lossOf({ client, call }: CliContext, keys: readonly string[]): Promise<ConfirmationPrompt> {
+  const mask = await readMask(client, call);
   const found = await Promise.all(
     keys.map(async (key) => {
       const read = await ifAllowed(client.kv.read(key, call));
@@ -89,7 +91,7 @@ async function lossOf({ client, call }: CliContext, keys: readonly string[]): Pr
       const { entry } = read;
       return entry === undefined
         ? []
-        : [{ ...deletion, line: `${deletion.line} = ${shorten(toLine(entry.value))}` }];
+        : [{ ...deletion, line: `${deletion.line} = ${shorten(toLine(mask(entry)))}` }];
     }),
   );
   const deletions = found.flat();
@@ -108,7 +110,8 @@ function confirmationQuestion(keys: readonly string[]): string {
   return isOwn ? `Gateways and alerts need the keys under ${INTERNAL_KEY_PREFIX}. ${question}` : question;
 }
 
-function deleteKey(cli: CliContext, key: string, flags: DeleteFlags, look: Look): Promise<void> {
+async function deleteKey(cli: CliContext, key: string, flags: DeleteFlags, look: Look): Promise<void> {
+  const mask = flags.previous === true ? await readMask(cli.client, cli.call) : undefined;
   const options = {
     ...cli.call,
     ...enclosingLockFence(flags),
@@ -127,7 +130,7 @@ function deleteKey(cli: CliContext, key: string, flags: DeleteFlags, look: Look)
     },
     report: ({ revision, previous }) => {
       const deleted = { deleted: 1, revision };
-      if (flags.previous === true) printPrevious(flags, deleted, previous);
+      if (mask !== undefined) printPrevious(flags, deleted, previous && mask(previous));
       else printResult(flags, deleted, 'deleted 1');
     },
   });

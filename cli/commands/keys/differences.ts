@@ -1,6 +1,7 @@
 /** Prints differences between keys, and the result of writing them. */
 
 import type { KeyDifference, Replacement } from '../../../src/client/mvcc/replace-keys.ts';
+import { SECRET_MASK } from '../../../src/core/machine/store/secrets/secret-requests.ts';
 import { diffValues, textOrSize } from '../../../src/lib/diff/diff-values.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
@@ -8,20 +9,35 @@ import type { ConfirmationPrompt } from '../../input/confirm.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { printDone, toJsonBytes, toWord } from '../../output/output.ts';
+import { MASK, type Mask } from '../../shared/mask-secrets.ts';
 
 /** A replacement that has succeeded. */
 export type Replaced = Replacement & { readonly kind: 'replaced' };
 
 /** Returns a heading and a line diff for each key. */
-export function differenceLines(differences: readonly KeyDifference[]): readonly string[] {
-  return differences.flatMap(({ kind, keyBytes, before, after }) => [
-    `${kind} ${toWord(keyBytes)}`,
-    ...diffValues(textOrSize(before), textOrSize(after)),
-  ]);
+export function differenceLines(differences: readonly KeyDifference[], mask: Mask): readonly string[] {
+  return differences.flatMap((difference) => {
+    const { kind, keyBytes, before, after } = masked(difference, mask);
+    const lines =
+      before === MASK && after === MASK
+        ? [`  ${SECRET_MASK}`]
+        : diffValues(textOrSize(before), textOrSize(after));
+    return [`${kind} ${toWord(keyBytes)}`, ...lines];
+  });
+}
+
+function masked(difference: KeyDifference, mask: Mask): KeyDifference {
+  const { keyBytes, before, after } = difference;
+  return {
+    ...difference,
+    before: before && mask({ keyBytes, value: before }),
+    after: after && mask({ keyBytes, value: after }),
+  };
 }
 
 /** Converts a difference to its JSON output. */
-export function differenceJson({ kind, keyBytes, before, after }: KeyDifference): object {
+export function differenceJson(difference: KeyDifference, mask: Mask): object {
+  const { kind, keyBytes, before, after } = masked(difference, mask);
   return {
     kind,
     key: toJsonBytes(keyBytes),
@@ -31,10 +47,13 @@ export function differenceJson({ kind, keyBytes, before, after }: KeyDifference)
 }
 
 /** Asks whether differences may be written, if there are any. */
-export function differencePrompt(differences: readonly KeyDifference[]): Required<ConfirmationPrompt> {
+export function differencePrompt(
+  differences: readonly KeyDifference[],
+  mask: Mask,
+): Required<ConfirmationPrompt> {
   return {
     question: differences.length === 0 ? undefined : `Change ${plural(differences.length, 'key')}?`,
-    gone: differenceLines(differences),
+    gone: differenceLines(differences, mask),
     changes: differences.map(({ kind, keyBytes }) => ({ key: toJsonBytes(keyBytes), action: kind })),
   };
 }

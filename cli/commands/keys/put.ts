@@ -13,6 +13,7 @@ import { badUsage, conditionFalse, CommandFailure } from '../../output/failure.t
 import { printResult } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
 import { IF_REV_HELP } from '../../shared/if-unchanged.ts';
+import { readMask } from '../../shared/mask-secrets.ts';
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
 import { parseLeaseId } from './lease/lease-id.ts';
 
@@ -25,6 +26,7 @@ interface PutFlags extends DataFlags, IfLockedFlag {
   /** As in etcdctl: like `keepTtl`, but the key must exist. */
   readonly ignoreLease?: boolean;
   readonly previous?: boolean;
+  readonly secret?: boolean;
 }
 
 const DESCRIPTION = `Set a key, and print the revision of the change.
@@ -52,6 +54,7 @@ export function addPutCommand(parent: Command): void {
     .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', parseTime)
     .option('--lease <id>', 'attach the key to this lease, so that they expire together', parseLeaseId)
     .option('--keep-ttl', "keep the key's current TTL or lease")
+    .option('--secret', 'encrypt the value to the readers of its protected prefix')
     .option('--previous', 'print the value that the key had, instead of the revision')
     .addOption(new Option('--ignore-lease').implies({ keepTtl: true }).hideHelp())
     .description(DESCRIPTION);
@@ -62,23 +65,26 @@ export function addPutCommand(parent: Command): void {
       outputError?.(text.includes("argument 'value'") ? text + STDIN_ADVICE : text, write),
   });
   onCluster(command, async ({ client, call }, key: string, word: string, flags: PutFlags) => {
-    const value = await readValue(word);
+    const given = await readValue(word);
+    const mask = flags.previous === true ? await readMask(client, call) : undefined;
     const options = {
       ...call,
       ...expiryOptionsOf(flags),
       ...enclosingLockFence(flags),
       ...(flags.previous === true && { previous: true }),
     };
-    const result =
-      flags.ifRev === undefined
-        ? await (flags.ignoreLease === true
-            ? putExisting(client, key, value, options)
-            : client.kv.put(key, value, options))
-        : await client.kv.compareAndSet(key, { modRevision: flags.ifRev }, value, options);
+    const send = async (value: Bytes) => {
+      if (flags.ifRev !== undefined)
+        return client.kv.compareAndSet(key, { modRevision: flags.ifRev }, value, options);
+      return flags.ignoreLease === true
+        ? putExisting(client, key, value, options)
+        : client.kv.put(key, value, options);
+    };
+    const result = await (flags.secret === true ? client.secrets.write(key, given, call, send) : send(given));
     if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
     const { revision, createRevision, version } = result;
     const put = { key, revision, createRevision, version };
-    if (flags.previous === true) printPrevious(flags, put, result.previous);
+    if (mask !== undefined) printPrevious(flags, put, result.previous && mask(result.previous));
     else printResult(flags, put, `revision ${revision}`);
   });
 }

@@ -23,5 +23,7 @@ export interface MirrorSource<Value> {
     call: CallOptions,
   ): AsyncIterable<{ readonly entries: readonly SourceEntry<Value>[]; readonly revision: Revision }>;
   watch(options: WatchOptions): Watch<StoreEvent>;
+  /** Does the asynchronous work that `entryOf` needs for these events. */
+  prepare?(events: readonly StoreEvent[], call: CallOptions): Promise<unknown>;
   entryOf(event: StoreEvent): SourceEntry<Value>;
 }

@@ -17,6 +17,7 @@ export type ErrorReason =
   | 'untrusted-node' // the client refuses the certificate of a node, and not the node that of the client
   | 'no-tls' // the client uses TLS, and the node does not
   | 'long-wait' // a wait has timed out that lasts as long as the application's own work, as for a lock or a job's result
+  | 'secret' // a secret does not open with the client's identity
   | 'no-status' // no node has reported its status
   | `${'unknown' | 'recreated' | 'recovered' | 'related' | 'other'}-cluster` // the verdict of `compareClusters`
   | 'other-project'; // something other than the project's cluster has its port

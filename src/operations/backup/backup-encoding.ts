@@ -5,9 +5,6 @@
 
 import { Readable } from 'node:stream';
 import { constants, createGunzip, createGzip, type Gunzip, gunzipSync, type Gzip } from 'node:zlib';
-import { StoreError } from '../../lib/base/errors.ts';
-import { tryOr } from '../../lib/base/try-or.ts';
-import { systemCode } from '../../lib/files/disk-error.ts';
 import {
   decryptStream,
   type EncryptedStream,
@@ -15,7 +12,10 @@ import {
   type Identities,
   peek,
   type Recipients,
-} from './age-stream.ts';
+} from '../../lib/age/age-stream.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { tryOr } from '../../lib/base/try-or.ts';
+import { systemCode } from '../../lib/files/disk-error.ts';
 
 const GZIP_MAGIC: Buffer = Buffer.from([0x1f, 0x8b]);
 /** The compression level. Higher levels need twice the CPU time, and save only a few percent. */

@@ -1,8 +1,8 @@
+import type { Identities } from '../../lib/age/age-stream.ts';
 import { OperationError } from '../../lib/base/operation-error.ts';
 import type { BackupHeader } from '../../node/backup/backup-file.ts';
 import type { BackupTimes } from '../../node/backup/backup-times.ts';
 import type { TrialNode } from '../../node/backup/trial-node.ts';
-import type { Identities } from './age-stream.ts';
 import { decodeStream } from './backup-encoding.ts';
 import type { BackupStorage } from './storage/backup-storage.ts';
 

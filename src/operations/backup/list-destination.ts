@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { RecoveryPoint } from '../../core/machine/features/backup/backup-requests.ts';
+import type { Identities } from '../../lib/age/age-stream.ts';
 import { systemCode } from '../../lib/files/disk-error.ts';
-import type { Identities } from './age-stream.ts';
 import { historiesOf } from './lineage/histories.ts';
 import { identityText } from './lineage/lineage.ts';
 import { listSegments, unbrokenSpans } from './log/segment-names.ts';

@@ -1,7 +1,7 @@
+import { type Identities, lacksIdentity } from '../../lib/age/age-stream.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { systemCode } from '../../lib/files/disk-error.ts';
 import { type BackupHeader, readBackup } from '../../node/backup/backup-file.ts';
-import { type Identities, lacksIdentity } from './age-stream.ts';
 import { decodeStream } from './backup-encoding.ts';
 import { type BackupStorage, childPath, type FileStatus, isAccessFailure } from './storage/backup-storage.ts';
 

@@ -23,6 +23,7 @@ import { ProcessCluster } from '../../system/processes/process-cluster.ts';
 import { allOptions } from '../all-options.ts';
 import { accounts, writeMigrationFile } from '../commands/apps/migration-file.ts';
 import { type Ended, run } from '../run-cli.ts';
+import { RECIPIENT } from './flag-effects/command-lines.ts';
 
 /** Commands that only a lack of permission, space or a leader refuses. */
 const NEVER_REFUSED = [
@@ -35,7 +36,11 @@ const NEVER_REFUSED = [
 ];
 
 /** The state machines whose records change only by commands. The others also work in the background, and the revision shows their commands. */
-const HASHED = ['kv', 'registry', ...['auth', 'backup', 'gateway', 'quota'].map((name) => `kvorum-${name}`)];
+const HASHED = [
+  'kv',
+  'registry',
+  ...['auth', 'backup', 'gateway', 'quota', 'secrets'].map((name) => `kvorum-${name}`),
+];
 
 const OK = 'ok';
 
@@ -65,6 +70,8 @@ const KEYS: readonly Row[] = [
   ['elect break elected', OK],
   ['quota delete missing/', 'NOT_FOUND'],
   ['quota delete full/', OK],
+  [`secret protect files/ ${RECIPIENT}`, OK],
+  [`secret protect files/inner/ ${RECIPIENT}`, 'BAD_REQUEST'],
   ['history keep --age 1h', OK],
   ['history keep --prefix kvorum/ --revisions 1', 'BAD_REQUEST'],
   ['history keep --prefix kept/ --revisions 1', OK],

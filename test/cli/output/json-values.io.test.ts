@@ -81,19 +81,43 @@ const NOT_RUN: Readonly<Record<string, readonly string[]>> = {
     'shell',
   ],
   'it prints one value, and then runs until a signal': [
-    ...['shop serve', 'dev', 'cluster start', 'backup drill', 'elect lead', 'api'],
-    ...['etcd start', 'dashboard', 'alert run', 'play', 'consul start'],
+    'shop serve',
+    'dev',
+    'cluster start',
+    'backup drill',
+    'elect lead',
+    'api',
+    'etcd start',
+    'dashboard',
+    'alert run',
+    'play',
+    'consul start',
   ],
   'it changes the processes, members or credentials that the other lines need': [
     ...['stop', 'add', 'replace', 'delete', 'kill', 'restart', 'pause', 'resume', 'slow', 'partition'].map(
       (verb) => `cluster ${verb}`,
     ),
     ...['add', 'invite', 'promote', 'replace', 'spare'].map((verb) => `member ${verb}`),
-    ...['recover', 'auth enable', 'login', 'logout', 'init', 'cert ca', 'cert node', 'cert server'],
+    'recover',
+    'auth enable',
+    'login',
+    'logout',
+    'init',
+    'cert ca',
+    'cert node',
+    'cert server',
   ],
   'it changes something that this cluster lacks': [
-    ...['service restart', 'backup undo', 'backup unplan', 'migrate', 'queue run', 'queue ack'],
-    ...['etcd import', 'alert test', 'alert dismiss', 'machine skip'],
+    'service restart',
+    'backup undo',
+    'backup unplan',
+    'migrate',
+    'queue run',
+    'queue ack',
+    'etcd import',
+    'alert test',
+    'alert dismiss',
+    'machine skip',
   ],
   'it prints lines, from a custom state machine': ['machine dump'],
 };
@@ -116,7 +140,7 @@ test('each command prints what its help says, on a cluster with two of each thin
   mkdirSync(join(cwd, 'backups'));
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
   for (const line of [...SEED_LINES, ...MORE_SEED_LINES])
-    expect(await run(line.split(' '), setting), line).toMatchObject({ status: 0 });
+    expect(await run(line.split(' '), setting), `for ${line}`).toMatchObject({ status: 0 });
   const { auth, locks } = clientOf(cluster.endpoints);
   for (const name of ['nightly', 'weekly']) await locks.election(name).campaign('me');
   const { orders } = JSON.parse((await run(['shop', 'order', 'list', 'ann', '--json'], setting)).stdout);
@@ -124,7 +148,7 @@ test('each command prints what its help says, on a cluster with two of each thin
   const { url } = JSON.parse(await until('the gateway', () => /.*\n/.exec(gateway.stdout())?.[0]));
   const refused = await fetch(`${url}/unknown`);
   await refused.text();
-  const words: Readonly<Record<string, unknown>> = {
+  const words: Readonly<Record<string, string | number | null | undefined>> = {
     ORDER: orders[0].orderId,
     OTHER_ORDER: orders[1].orderId,
     GATEWAY: url,
@@ -143,6 +167,6 @@ test('each command prints what its help says, on a cluster with two of each thin
       const args = typed.map((word) => String(words[word] ?? word));
       const { stdout, stderr } = await run(args, setting);
       expect.soft(findJsonError(stdout, command, args), `${args.join(' ')}\n${stderr}`).toBeUndefined();
-      expect.soft(stderr, args.join(' ')).not.toContain('{"error"');
+      expect.soft(stderr, `for ${args.join(' ')}`).not.toContain('{"error"');
     }
 });

@@ -56,6 +56,7 @@ const MACHINES: Readonly<
   'kvorum-past': [shared.PAST_COMMANDS, shared.PAST_QUERIES],
   'kvorum-queue': [shared.QUEUE_COMMANDS, shared.QUEUE_QUERIES],
   'kvorum-quota': [shared.QUOTA_COMMANDS, shared.QUOTA_QUERIES],
+  'kvorum-secrets': [shared.SECRET_COMMANDS, shared.SECRET_QUERIES],
   'kvorum-spare': [shared.SPARE_COMMANDS, shared.SPARE_QUERIES],
   registry: [shared.REGISTRY_COMMANDS, shared.REGISTRY_QUERIES],
   sessions: [shared.SESSION_COMMANDS, shared.SESSION_QUERIES],

@@ -20,6 +20,12 @@ const lease = new Machine('kvorum-lease');
 const lock = new Machine('kvorum-lock');
 const quota = new Machine('kvorum-quota');
 
+const secrets = new Machine('kvorum-secrets');
+
+const READERS = {
+  recipients: Array.from({ length: 100 }, () => `age1${'x'.repeat(58)}`),
+  id: '0'.repeat(32),
+};
 const value = new Uint8Array(32);
 const ALL = { from: 'k/', to: 'k0', limit: 10_000 };
 const padded = (at: number): string => String(at).padStart(8, '0');
@@ -59,6 +65,10 @@ export const KEY_CASES: readonly TurnCase[] = [
   new Machine('kvorum-auth').fill('put-user', 1_000, (at) => ({ name: `user-${at}`, roles: [] })),
   quota.fill('limit-requests', 1_000, (at) => ({ of: 'user', name: `user-${at}`, perSecond: 1 })),
   quota.query('list', '2,000 quotas'),
+  secrets.fill('protect', 1_000 - COPIES, (at) => ({ prefix: `secret/${at}/`, ...READERS })),
+  secrets.command('protect', '1,000 prefixes', (copy) => ({ prefix: `secret/copy-${copy}/`, ...READERS })),
+  secrets.query('list', '1,000 prefixes'),
+  secrets.command('unprotect', '1,000 prefixes', (copy) => ({ prefix: `secret/copy-${copy}/` })),
   quota.command('free-keys', '60,000 keys', (copy) => ({ prefix: `k/${copy}/` })),
   kv.command('delete-prefix', '10,000 keys', (copy) => ({ prefix: `k/${copy}/a/` })),
   txn.query('txn', 'reads 10,000 keys', { success: [{ kind: 'range', ...ALL }] }),

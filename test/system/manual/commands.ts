@@ -77,8 +77,8 @@ function kvorumError(args: readonly string[], program: Command): string | undefi
 
 function hasFlag(command: Command, flag: string): boolean {
   const known = ['--help', '-h', '--version', '-V'];
-  // `npx kvorum consul` is short for its subcommand `start`.
-  const start = command.commands.find((each) => each.name() === 'start');
+  // `npx kvorum consul` is short for its subcommand `start`, and `lock` for `hold`.
+  const start = command.commands.find((each) => ['start', 'hold'].includes(each.name()));
   if (start !== undefined && hasFlag(start, flag)) return true;
   return known.includes(flag) || command.options.some(({ long, short }) => long === flag || short === flag);
 }

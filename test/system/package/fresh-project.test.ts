@@ -125,7 +125,14 @@ beforeAll(async () => {
 test('kvorum-client installs only these packages, and no install script or native code', async () => {
   const lock = JSON.parse(readFileSync(join(clientProject, 'package-lock.json'), 'utf8'));
   const paths = Object.keys(lock.packages).slice(1);
-  expect(paths.map((path) => path.replace('node_modules/', ''))).toEqual(['kvorum-client', 'undici', 'ws']);
+  expect(paths.map((path) => path.replace('node_modules/', ''))).toEqual([
+    ...['ciphers', 'curves', 'hashes', 'post-quantum'].map((name) => `@noble/${name}`),
+    '@scure/base',
+    'age-encryption',
+    'kvorum-client',
+    'undici',
+    'ws',
+  ]);
   expect(paths.length).toBeLessThanOrEqual(CLIENT_BUDGET.packages);
   expect(paths.filter((path) => lock.packages[path].hasInstallScript)).toEqual([]);
   const files = readdirSync(join(clientProject, 'node_modules'), { recursive: true, encoding: 'utf8' });

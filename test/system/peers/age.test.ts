@@ -40,3 +40,33 @@ test('age decrypts a backup with the key of each recipient, and Kvorum restores 
   expect(await run(restore, options)).toMatchObject({ status: 0 });
   expect((await run(['get', 'large'], options)).stdout.trim()).toBe(value);
 });
+
+test('age opens a secret, and Kvorum opens one from age, each with a key of the other', async () => {
+  const { cluster } = await openCluster(1);
+  const cwd = temporaryDirectory();
+  const output = (program: string, args: readonly string[], input: Uint8Array | string = ''): Buffer =>
+    execFileSync(program, args, { cwd, stdio: 'pipe', input });
+  const kvorum = async (line: string, input: Uint8Array | string = ''): Promise<string> => {
+    const env = { KVORUM_IDENTITY_FILE: join(cwd, 'theirs.key') };
+    const ended = await run(line.split(' '), { endpoints: [cluster.address(1)], cwd, env, input });
+    expect(ended, `for ${line}`).toMatchObject({ status: 0 });
+    return ended.stdout;
+  };
+  output('age-keygen', ['-o', 'theirs.key']);
+  const recipients = [
+    output('age-keygen', ['-y', 'theirs.key']).toString(),
+    await kvorum('secret keygen ours.key'),
+  ].map((text) => text.trim());
+  await kvorum(`secret protect s/ ${recipients.join(' ')}`);
+  const ours = Buffer.from(await kvorum('secret encrypt s/a', 'one'), 'latin1');
+  expect(output('age', ['--decrypt', '--identity', 'ours.key'], ours).toString()).toBe('one');
+  await kvorum(
+    'put s/a -',
+    output(
+      'age',
+      recipients.flatMap((each) => ['-r', each]),
+      'two',
+    ),
+  );
+  expect(await kvorum('get s/a')).toBe('two');
+});

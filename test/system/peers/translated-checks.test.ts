@@ -40,21 +40,21 @@ async function succeeds(program: string, words: readonly string[], env: object =
 }
 
 /** Returns for each line whether it passes with a dead node, and without a quorum. */
-async function verdictsOf(
+async function resultsOf(
   { addresses, passes, kill }: Servers,
   probe: string,
   lines: readonly string[],
 ): Promise<object> {
   const ask = (line: string): Promise<boolean> =>
     passes(line.replace('ALL', addresses.join(',')).replace('FIRST', addresses[0]!).split(' '));
-  const verdicts = Object.fromEntries(lines.map((line) => [line, [] as boolean[]]));
+  const results = Object.fromEntries(lines.map((line) => [line, [] as boolean[]]));
   await until('all nodes', async () => (await Promise.all(lines.map(ask))).every(Boolean));
   for (const dead of [2, 1]) {
     await kill(dead);
     await until('the state of the quorum', async () => (await ask(probe)) === (dead === 2));
-    await Promise.all(lines.map(async (line) => verdicts[line]!.push(await ask(line))));
+    await Promise.all(lines.map(async (line) => results[line]!.push(await ask(line))));
   }
-  return verdicts;
+  return results;
 }
 
 function kvorumOf(cluster: InProcessCluster): Servers {
@@ -98,10 +98,10 @@ test('etcdctl', async () => {
     'endpoint status --endpoints FIRST --cluster',
     'alarm list --endpoints FIRST',
   ];
-  const theirs = await verdictsOf(etcd, probe, lines);
+  const theirs = await resultsOf(etcd, probe, lines);
   expect(theirs).toMatchObject({ [probe]: [true, false], 'endpoint health --endpoints ALL': [false, false] });
   await using cluster = await InProcessCluster.start(3);
-  expect(await verdictsOf(kvorumOf(cluster), probe, lines)).toEqual(theirs);
+  expect(await resultsOf(kvorumOf(cluster), probe, lines)).toEqual(theirs);
 }, 180_000);
 
 test('consul', async () => {
@@ -139,8 +139,8 @@ test('consul', async () => {
   };
   const probe = 'operator raft list-peers';
   const lines = [probe, `${probe} -stale`, 'catalog nodes', 'members'];
-  const theirs = await verdictsOf(consul, probe, lines);
+  const theirs = await resultsOf(consul, probe, lines);
   expect(theirs).toMatchObject({ [probe]: [true, false], members: [true, true] });
   await using cluster = await InProcessCluster.start(3);
-  expect(await verdictsOf(kvorumOf(cluster), probe, lines)).toEqual(theirs);
+  expect(await resultsOf(kvorumOf(cluster), probe, lines)).toEqual(theirs);
 }, 180_000);

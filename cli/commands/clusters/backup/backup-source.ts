@@ -4,11 +4,11 @@ import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import type { Identities } from '../../../../src/lib/age/age-stream.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
-import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
 import { decodeStream } from '../../../../src/operations/backup/backup-encoding.ts';
 import {
   type BackupReading,

@@ -1,9 +1,9 @@
 import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { DrillCluster } from '../../../../cluster/drill-cluster.ts';
+import type { Identities } from '../../../../src/lib/age/age-stream.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
-import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
 import type { ClusterLineage } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';

@@ -35,8 +35,16 @@ export function checkPaths(root: string, { writes, deletions, emptied }: ExportP
     accessSync(nearestDirectory(directory), constants.W_OK | constants.X_OK);
 }
 
-/** Writes all new contents to temporary files first, so that a full disk or a refused owner leaves the old files. */
-export async function applyExport(root: string, { writes, deletions, emptied }: ExportPlan): Promise<void> {
+/**
+ * Writes all new contents to temporary files first, so that a full disk or a refused owner leaves the old files.
+ *
+ * @param secretPaths - the files with decrypted secrets. Only the owner may read a new one, and other users never.
+ */
+export async function applyExport(
+  root: string,
+  { writes, deletions, emptied }: ExportPlan,
+  secretPaths: ReadonlySet<string>,
+): Promise<void> {
   makeDirectory(root);
   const drafts = writes.map((write) => {
     const target = join(root, write.path);
@@ -44,7 +52,9 @@ export async function applyExport(root: string, { writes, deletions, emptied }: 
     return { ...write, target, draft: allocateDraft(join(nearestDirectory(dirname(target)), 'export')) };
   });
   try {
-    const { error } = await writeSteps(drafts, WRITES_MAX, (each) => writeDraft(each.draft, each));
+    const { error } = await writeSteps(drafts, WRITES_MAX, (each) =>
+      writeDraft(each.draft, each, { isSecret: secretPaths.has(each.path) }),
+    );
     if (error !== undefined) throw error;
     // Deleting comes before renaming, since a file and a directory may change places, or two names differ only in case.
     for (const path of deletions) rmSync(join(root, path));
@@ -70,13 +80,18 @@ function nearestDirectory(path: string): string {
   return directory;
 }
 
-async function writeDraft(draft: string, { path, value, replaced }: FileWrite): Promise<void> {
-  await using file = await open(draft, 'wx', replaced?.mode ?? FILE_MODE);
+async function writeDraft(
+  draft: string,
+  { path, value, replaced }: FileWrite,
+  { isSecret }: { readonly isSecret: boolean },
+): Promise<void> {
+  const mode = isSecret ? (replaced?.mode ?? 0o600) & ~0o007 : (replaced?.mode ?? FILE_MODE);
+  await using file = await open(draft, 'wx', mode);
   // The owner comes first, so that no other group can read the contents.
   if (replaced !== undefined) await copyOwner(file, replaced, path);
   await file.writeFile(value);
   // The umask has narrowed the mode, and a new owner clears its set-ID bits. Some file systems have no modes.
-  if (replaced !== undefined) await file.chmod(replaced.mode).catch(() => undefined);
+  if (replaced !== undefined) await file.chmod(mode).catch(() => undefined);
   await file.sync();
 }
 

@@ -1,15 +1,16 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readKeySnapshot } from '../../../../src/client/mvcc/replace-keys.ts';
+import { isEncrypted } from '../../../../src/lib/base/age-header.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
 import { printDryRun } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure } from '../../../output/failure.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { printDone } from '../../../output/output.ts';
 import { applyExport, checkPaths } from './apply-export.ts';
 import { readDirectoryPrefix } from './directory-flags.ts';
-import { compileGlobs } from './file-selection.ts';
+import { compileGlobs, FileSelection } from './file-selection.ts';
 import { findSyntaxError } from './find-syntax-error.ts';
 import { type ExportPlanFlags, planExport } from './plan-export.ts';
 import { namePaths, noteSkipped } from './skipped-paths.ts';
@@ -17,6 +18,8 @@ import { namePaths, noteSkipped } from './skipped-paths.ts';
 /** The flags of `kvorum export` that apply to a directory. */
 export interface ExportDirectoryFlags extends DataFlags, ExportPlanFlags {
   readonly dryRun?: boolean;
+  readonly decrypt?: boolean;
+  readonly encrypted?: boolean;
 }
 
 /** Writes the keys of one revision as files. It checks all keys and paths before it changes the directory. */
@@ -27,7 +30,23 @@ export async function exportDirectory(
 ): Promise<void> {
   const prefix = readDirectoryPrefix(flags);
   const { entries, revision } = await readKeySnapshot(client.kv, { prefix }, call);
-  const plan = planExport(directory, [...entries.values()], prefix, flags);
+  const selection = new FileSelection(flags);
+  const values = [...entries.values()];
+  const secretPaths = new Set<string>();
+  for (const [at, entry] of values.entries()) {
+    const path = entry.key.slice(prefix.length);
+    if (flags.encrypted === true || !isEncrypted(entry.value) || selection.skipReason(path) !== undefined)
+      continue;
+    if (!(await client.secrets.isSecret(entry, call))) continue;
+    // Neither is a safe default: a service needs the plaintext, and a git checkout must never get it.
+    if (flags.decrypt !== true)
+      throw badUsage(
+        `${JSON.stringify(entry.key)} is a secret: add --decrypt for its plaintext, or --encrypted for git`,
+      );
+    values[at] = await client.secrets.open(entry, call);
+    secretPaths.add(path);
+  }
+  const plan = planExport(directory, values, prefix, flags);
   const { keys, writes, deletions, skipped } = plan;
   checkPaths(directory, plan);
   await checkDeletions(directory, deletions, flags, client.channel.frameBytesMax ?? Infinity);
@@ -43,7 +62,7 @@ export async function exportDirectory(
     const gone = changes.map(({ key, action }) => `${action} ${key}`);
     return printDryRun(flags, { gone, changes }, { skipped });
   }
-  await applyExport(directory, plan);
+  await applyExport(directory, plan, secretPaths);
   const deleted = deletions.length === 0 ? '' : `, ${plural(deletions.length, 'file')} deleted`;
   printDone(
     flags,

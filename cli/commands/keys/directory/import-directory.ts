@@ -21,6 +21,7 @@ import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
+import { MASK, type Mask, readMask } from '../../../shared/mask-secrets.ts';
 import { differencePrompt, printReplaced, type Replaced, requireReplaced } from '../differences.ts';
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
 import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
@@ -74,7 +75,8 @@ export async function importDirectory(
   const isPrunable = (path: string): boolean =>
     flags.prune === true && isSelected(path) && !withParents(path).some((each) => named.has(each));
   const staying = [...current.entries].filter(([, { key }]) => !isPrunable(key.slice(prefix.length)));
-  const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, flags))]);
+  const mask = await readMask(cli.client, cli.call);
+  const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, mask, flags))]);
   const pruned = [...current.entries].flatMap(([binary, { key }]) =>
     wanted.has(binary) ? [] : key.slice(prefix.length),
   );
@@ -82,7 +84,7 @@ export async function importDirectory(
   await warnUnlessKept(cli, { prefix }, flags);
   const change = async ({ client, call }: CliContext): Promise<Replaced> =>
     requireReplaced(await replaceKeys(client.channel, current, wanted, revisionNote, call));
-  const look = () => differencePrompt(compareValues(current.entries, wanted));
+  const look = () => differencePrompt(compareValues(current.entries, wanted), mask);
   if (flags.dryRun === true) {
     await checkDryRun(cli, flags, change);
     return printImportPreview(flags, look(), { skipped });
@@ -132,6 +134,7 @@ function checkSizes(files: readonly ImportedFile[], { entries }: KeySnapshot, by
 /** @throws CommandFailure BAD_USAGE with the files that do not parse */
 async function readFiles(
   files: readonly ImportedFile[],
+  mask: Mask,
   { skipCheck = [] }: ImportDirectoryFlags,
 ): Promise<KeyValues> {
   const isUnchecked = compileGlobs(skipCheck, { dot: true });
@@ -139,7 +142,9 @@ async function readFiles(
   const errors: string[] = [];
   for (const { path, key, source } of files) {
     const value = readFileSync(source);
-    const error = isUnchecked(path) ? undefined : await findSyntaxError(path, value);
+    // A syntax error may quote the file, and the leader refuses the plaintext of a secret anyway.
+    const isSecret = mask({ keyBytes: Buffer.from(key), value }) === MASK;
+    const error = isSecret || isUnchecked(path) ? undefined : await findSyntaxError(path, value);
     if (error !== undefined && errors.push(printable(`${path}: ${error}`)) === NAMED_PATHS_MAX) break;
     values.set(toBinary(key), { value });
   }

@@ -15,6 +15,7 @@ import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
 import { note, shortenCell, toJsonBytes, toLine } from '../../../output/output.ts';
 import { inPages, PagedJson, PagedTable } from '../../../output/paged-listing.ts';
 import { eventJson } from '../../../shared/event-json.ts';
+import { type Mask, readMask } from '../../../shared/mask-secrets.ts';
 import { auditedRevisionSince, type ChangeAuthor, ChangeAuthors } from './change-authors.ts';
 
 const HEADINGS = ['REVISION', 'CHANGE', 'VERSION', 'VALUE'];
@@ -60,6 +61,7 @@ function historyOptions({ call }: CliContext, flags: LogFlags): HistoryOptions {
 
 async function printKeyLog(cli: CliContext, key: string, flags: LogFlags): Promise<void> {
   const oldestRevision = await cli.client.past.oldestRevision(key, { ...cli.call, ...readOptions(flags) });
+  const mask = await readMask(cli.client, { ...cli.call, ...readOptions(flags) });
   const changeAuthors = new ChangeAuthors(cli, key, oldestRevision);
   const json = new PagedJson('changes');
   const table = new PagedTable();
@@ -70,11 +72,11 @@ async function printKeyLog(cli: CliContext, key: string, flags: LogFlags): Promi
     isEmpty = false;
     const authors = await changeAuthors.of(changes);
     if (flags.json === true)
-      await json.print(changes.map((change, at) => ({ ...eventJson(change), ...authors[at] })));
+      await json.print(changes.map((change, at) => ({ ...eventJson(change, mask), ...authors[at] })));
     else
       await table.print(
         keyHeadings(authors),
-        changes.flatMap((change, at) => rowsOf(change, authors[at])),
+        changes.flatMap((change, at) => rowsOf(change, mask, authors[at])),
       );
   }
   if (isEmpty && flags.limit !== 0) throw noChange(key, end, oldestRevision, flags);
@@ -139,9 +141,9 @@ function beforeText({ before }: LogFlags): string {
 }
 
 /** Returns a row for a change, and one for each further line of its value. */
-function rowsOf(change: KvEvent, author?: ChangeAuthor): readonly (readonly string[])[] {
-  const { revision, kind, expired, version, value } = change;
-  const [first = '', ...others] = value === undefined ? [] : valueLines(value);
+function rowsOf(change: KvEvent, mask: Mask, author?: ChangeAuthor): readonly (readonly string[])[] {
+  const { revision, kind, expired, version, entry } = change;
+  const [first = '', ...others] = entry === undefined ? [] : valueLines(mask(entry));
   const signature =
     author === undefined ? [] : [formatTimestamp(Date.parse(author.time)), author.user, author.message ?? ''];
   return [

@@ -10,6 +10,7 @@ import { wholeParser } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
+import { readMask } from '../../../shared/mask-secrets.ts';
 import {
   differenceJson,
   differenceLines,
@@ -44,8 +45,10 @@ export function addDiffCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, operands: readonly string[], flags: DiffFlags) => {
     const [keys, from, to] = readOperands(operands, flags, { revisionsMax: 2 });
     const diff = await client.past.diff(keys, from, { ...call, ...withoutUndefined({ to }) });
-    if (flags.json === true) return printJson({ ...diff, differences: diff.differences.map(differenceJson) });
-    for (const line of differenceLines(diff.differences)) print(printable(line));
+    const mask = await readMask(client, call);
+    if (flags.json === true)
+      return printJson({ ...diff, differences: diff.differences.map((each) => differenceJson(each, mask)) });
+    for (const line of differenceLines(diff.differences, mask)) print(printable(line));
     if (diff.differences.length === 0) note(`nothing differs between revisions ${from} and ${diff.to}`);
   });
 }
@@ -77,7 +80,7 @@ export function addRollbackCommand(parent: Command): void {
         const { to, differences } = await cli.client.past.diff(keys, revision, options);
         // The user confirms these differences, so a later change must stop the rollback.
         ifRevision = to;
-        return differencePrompt(differences.map(reversed));
+        return differencePrompt(differences.map(reversed), await readMask(cli.client, cli.call));
       },
       change: async ({ client, call }) =>
         requireReplaced(

@@ -8,13 +8,14 @@ import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
 import { deletedParts, type TextRange } from '../../../shared/internal-keys.ts';
+import type { Mask } from '../../../shared/mask-secrets.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 
 /** One operation of a transaction, and how its result is printed. */
 export interface Step {
   readonly operation: Operation<unknown>;
-  readonly line: (result: unknown) => string;
-  readonly json: (result: unknown) => unknown;
+  readonly line: (result: unknown, mask: Mask) => string;
+  readonly json: (result: unknown, mask: Mask) => unknown;
   /** Returns a warning if the printed result is truncated; undefined if it is complete. */
   readonly warningOf?: (result: unknown) => string | undefined;
   /** The key that the operation puts. */
@@ -157,13 +158,14 @@ function readGet(flags: OperationArguments): Step {
   if (typeof keys === 'string')
     return step(
       op.get(keys),
-      (entry) => (entry === undefined ? '(none)' : lineOf(entry)),
-      (entry) => (entry === undefined ? null : jsonOf(entry)),
+      (entry, mask) => (entry === undefined ? '(none)' : lineOf(entry, mask)),
+      (entry, mask) => (entry === undefined ? null : jsonOf(entry, mask)),
     );
   const range = step(
     op.range(keys, limit === undefined ? {} : { limit }),
-    ({ entries }) => (entries.length === 0 ? '(none)' : entries.map(lineOf).join('\n')),
-    ({ entries, more }) => ({ entries: entries.map(jsonOf), more }),
+    ({ entries }, mask) =>
+      entries.length === 0 ? '(none)' : entries.map((entry) => lineOf(entry, mask)).join('\n'),
+    ({ entries, more }, mask) => ({ entries: entries.map((entry) => jsonOf(entry, mask)), more }),
   );
   const name = JSON.stringify('prefix' in keys ? keys.prefix : keys.from);
   return { ...range, warningOf: (result) => truncationWarning(name, result as RangeResult, limit) };
@@ -247,18 +249,25 @@ function count({ existed }: { readonly existed: boolean }): number {
 
 function step<Result>(
   operation: Operation<Result>,
-  line: (result: Result) => string,
-  json: (result: Result) => unknown,
+  line: (result: Result, mask: Mask) => string,
+  json: (result: Result, mask: Mask) => unknown,
 ): Step {
   return { operation, line: line as Step['line'], json: json as Step['json'] };
 }
 
-function lineOf({ keyBytes, value }: KeyValue): string {
-  return `${toWord(keyBytes)} ${toLine(value)}`;
+function lineOf(entry: KeyValue, mask: Mask): string {
+  return `${toWord(entry.keyBytes)} ${toLine(mask(entry))}`;
 }
 
-function jsonOf({ keyBytes, value, createRevision, modRevision, version }: KeyValue): object {
-  return { key: toJsonBytes(keyBytes), value: toJsonBytes(value), createRevision, modRevision, version };
+function jsonOf(entry: KeyValue, mask: Mask): object {
+  const { keyBytes, createRevision, modRevision, version } = entry;
+  return {
+    key: toJsonBytes(keyBytes),
+    value: toJsonBytes(mask(entry)),
+    createRevision,
+    modRevision,
+    version,
+  };
 }
 
 /** The arguments of an operation. Flags may appear anywhere; a quoted argument is never a flag. */

@@ -1,5 +1,6 @@
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
+import { hasSecretStamp, SECRET_MASK } from '../../../core/machine/store/secrets/secret-requests.ts';
 import { unlessCode } from '../../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { textOrSize } from '../../../lib/diff/diff-values.ts';
@@ -129,6 +130,7 @@ function compare(before: KeyValue | undefined, after: KeyValue | undefined): Key
 /** The revision tells two binary values of one size apart. */
 function textOf(entry: KeyValue | undefined): string {
   if (entry === undefined) return '';
+  if (hasSecretStamp(entry.value)) return `${SECRET_MASK} from revision ${entry.modRevision}\n`;
   const text = textOrSize(entry.value);
   return typeof text === 'string'
     ? text

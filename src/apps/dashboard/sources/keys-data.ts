@@ -17,7 +17,7 @@ export interface KeyRow {
 
 /** A value prepared for display, as text or in hex, and possibly truncated. */
 export interface ShownValue {
-  readonly form: 'text' | 'hex';
+  readonly form: 'text' | 'hex' | 'secret';
   readonly shown: string;
   readonly bytes: number;
   /** Whether `shown` is truncated. */

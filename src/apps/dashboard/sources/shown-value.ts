@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { hasSecretStamp, SECRET_MASK } from '../../../core/machine/store/secrets/secret-requests.ts';
 import type { ShownValue } from './keys-data.ts';
 
 /** Maximum bytes of an opened value that are sent to a page. */
@@ -6,6 +7,7 @@ export const VALUE_BYTES_MAX = 65_536;
 
 /** @param bytesMax - maximum number of bytes to show; a UTF-8 character split by this limit is dropped */
 export function shownValue(value: Uint8Array, bytesMax: number): ShownValue {
+  if (hasSecretStamp(value)) return { form: 'secret', shown: SECRET_MASK, bytes: value.length, isCut: false };
   const isText = isUtf8(value);
   const start = value.subarray(0, bytesMax);
   return {

@@ -16,6 +16,7 @@ import { LEASE_REQUESTS } from '../store/keys/lease-requests.ts';
 import { KV_REQUESTS } from '../store/kv/kv-requests.ts';
 import { LOCK_REQUESTS } from '../store/lock/lock-requests.ts';
 import { QUOTA_REQUESTS } from '../store/quota/quota-requests.ts';
+import { SECRET_REQUESTS } from '../store/secrets/secret-requests.ts';
 import { SESSION_REQUESTS } from '../store/sessions/sessions-requests.ts';
 import { type Batch, PUTS_PER_COMMAND } from './batch/batch-requests.ts';
 import { TXN_REQUESTS } from './txn/txn-requests.ts';
@@ -37,6 +38,7 @@ const ALL: readonly Requests[] = [
   QUEUE_REQUESTS,
   QUOTA_REQUESTS,
   REGISTRY_REQUESTS,
+  SECRET_REQUESTS,
   SESSION_REQUESTS,
   SHOP_REQUESTS,
   SPARE_REQUESTS,

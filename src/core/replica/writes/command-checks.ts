@@ -20,6 +20,7 @@ import {
   describeIdempotencyRecords,
 } from '../shared/idempotency-records.ts';
 import type { CommandInput } from '../shared/input.ts';
+import { SecretGuard } from './secret-guard.ts';
 
 /** What the leader's write path depends on. */
 export interface WriteContext extends ReplicaContext {
@@ -32,6 +33,7 @@ interface AppendTurn {
   readonly monotonicMs: number;
   /** Large transactions whose staging (`TxnStaging`) is complete. They are checked for the second time. */
   readonly staged: Pick<ReadonlySet<CommandInput>, 'has'>;
+  readonly secrets: SecretGuard;
 }
 
 /**
@@ -61,12 +63,12 @@ export const CHECKS: {
   /** Before the command is queued. */
   arrival: ON_ARRIVAL,
   /** When the command leaves the queue, which may be much later. */
-  append: [isBeforeDeadline, isAuthorized, isAboutMembers],
+  append: [isBeforeDeadline, isAuthorized, isAboutMembers, hidesSecrets],
   /**
    * For a client's dry run (`executeDryRun`): the checks that depend on the cluster's state. The deadline and the
    * permissions are left out, because the read path has checked them for the dry run's query.
    */
-  dryRun: [...ON_ARRIVAL, isAboutMembers],
+  dryRun: [...ON_ARRIVAL, isAboutMembers, wouldHideSecrets],
 };
 
 const SESSIONS = sessions.name;
@@ -201,6 +203,25 @@ function isAboutMembers(command: Command, context: WriteContext): Checked {
   let refusal = checkRequiredMember(command, context);
   for (const part of commandsIn(command)) refusal ??= checkRequiredMember(part, context);
   return refusal ?? command;
+}
+
+/**
+ * Refuses a command, or single writes of a batch, that would bring the plaintext of a protected prefix into the log. It
+ * is the last check, so that the guard notes only commands that no other refuses.
+ */
+function hidesSecrets(command: Command, _: WriteContext, { secrets }: Pick<AppendTurn, 'secrets'>): Checked {
+  if (!secrets.concerns(command)) return command;
+  const ready = admitted(command, 'TOO_BUSY', (each) => secrets.checkBusy(each));
+  const checked =
+    'code' in ready ? ready : admitted(ready, 'BAD_REQUEST', (each) => secrets.checkValues(each));
+  if (!('code' in checked)) secrets.admit(checked);
+  return checked;
+}
+
+function wouldHideSecrets(command: Command, context: WriteContext, tree: RecordTree): Checked {
+  const secrets = new SecretGuard();
+  secrets.load(tree);
+  return hidesSecrets(command, context, { secrets });
 }
 
 function checkRequiredMember(

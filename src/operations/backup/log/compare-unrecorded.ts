@@ -5,11 +5,12 @@
  */
 
 import type { Entry } from '../../../core/raft/entry.ts';
+import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
+import { readAgeHeader } from '../../../lib/base/age-header.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { historyStamp } from '../../../node/backup/history-stamp.ts';
-import { AGE_SUFFIX, readStamp } from '../age-stream.ts';
 import type { BackupsClient } from '../backups-client.ts';
 import type { BackupNames } from '../plan/backup-names.ts';
 import type { Inventory } from '../plan/inventory.ts';
@@ -113,7 +114,7 @@ async function hasOwnStamp(
     if (isDamage(error) || isAccessFailure(error)) return undefined;
     throw error;
   });
-  const stamp = file && readStamp(file);
+  const stamp = file && readAgeHeader(file)?.stamp;
   if (stamp === undefined) return false;
   const entries: Entry[] = [];
   for await (const entry of readEntries(segment, destination)) entries.push(entry);

@@ -5,9 +5,9 @@ import type {
   LogRange,
   RecoveryPoint,
 } from '../../../core/machine/features/backup/backup-requests.ts';
+import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';
-import { AGE_SUFFIX } from '../age-stream.ts';
 import type { FileFailure, Inventory, LogBase } from '../plan/inventory.ts';
 import { childPath, isDamage } from '../storage/backup-storage.ts';
 import { type LogSpan, segmentName, unbrokenSpans } from './segment-names.ts';

@@ -1,11 +1,11 @@
 import { basename, dirname } from 'node:path';
+import { lacksIdentity } from '../../../lib/age/age-stream.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import { type BackupHeader, readBackup } from '../../../node/backup/backup-file.ts';
 import { LogReplay, type RecoveryTarget } from '../../../node/backup/log-replay.ts';
 import { loadMachines } from '../../../node/load-machines.ts';
-import { lacksIdentity } from '../age-stream.ts';
 import { type BackupReading, openBackupFile, PROGRESS_INTERVAL_MS } from '../backup-input.ts';
 import { type KnownErasure } from '../erasure-notes.ts';
 import { type ChosenHistory, chooseHistory, type LineageChoice } from '../lineage/choose-history.ts';

@@ -1,5 +1,5 @@
+import { AGE_SUFFIX, type Recipients } from '../../../lib/age/age-stream.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { AGE_SUFFIX, type Recipients } from '../age-stream.ts';
 import { type BackupStorage, childPath } from '../storage/backup-storage.ts';
 
 /** A log segment, as its file name describes it. */

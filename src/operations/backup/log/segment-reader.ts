@@ -1,6 +1,6 @@
+import { fileDecrypter, lacksIdentity } from '../../../lib/age/age-stream.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { decodeLogChunks, type LogChunk } from '../../../node/backup/log-chunk.ts';
-import { fileDecrypter, lacksIdentity } from '../age-stream.ts';
 import { decompress } from '../backup-encoding.ts';
 import type { BackupReading } from '../backup-input.ts';
 import { type BackupStorage, isAccessFailure, isDamage } from '../storage/backup-storage.ts';

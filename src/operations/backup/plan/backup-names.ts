@@ -1,4 +1,4 @@
-import { AGE_SUFFIX } from '../age-stream.ts';
+import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
 import {
   type ClusterLineage,
   clusterPrefix,

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
+import type { Recipients } from '../../../lib/age/age-stream.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
-import type { Recipients } from '../age-stream.ts';
 import type { SegmentFile } from '../log/segment-names.ts';
 import type { BackupNames } from './backup-names.ts';
 import type { Inventory } from './inventory.ts';

@@ -1,6 +1,6 @@
 import type { BackupReport } from '../../../core/machine/features/backup/backup-requests.ts';
+import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';
-import { AGE_SUFFIX } from '../age-stream.ts';
 import { hasIdentity } from '../lineage/lineage.ts';
 import { describeBackup, isReadable } from '../read-backup-header.ts';
 import { childPath } from '../storage/backup-storage.ts';

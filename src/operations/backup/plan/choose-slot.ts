@@ -1,4 +1,4 @@
-import { AGE_SUFFIX } from '../age-stream.ts';
+import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
 import { childPath, isDenial } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
 import type { Inventory } from './inventory.ts';

@@ -1,8 +1,8 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { PIPE_PREFIX } from '../../../core/machine/features/backup/backup-requests.ts';
+import type { Recipients } from '../../../lib/age/age-stream.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
-import type { Recipients } from '../age-stream.ts';
 import { decodeStream, encodeStream } from '../backup-encoding.ts';
 import { checkBackup } from '../backup-input.ts';
 import { segmentName } from '../log/segment-names.ts';

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import type { BackupList } from '../../../core/machine/features/backup/backup-requests.ts';
+import type { Recipients } from '../../../lib/age/age-stream.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { historyStamp } from '../../../node/backup/history-stamp.ts';
 import { decodeLogChunks } from '../../../node/backup/log-chunk.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
-import type { Recipients } from '../age-stream.ts';
 import { decodeStream, encodeStream } from '../backup-encoding.ts';
 import { checkBackup } from '../backup-input.ts';
 import { segmentName } from '../log/segment-names.ts';

@@ -19,6 +19,9 @@ export const FILES: Readonly<Record<string, string | Uint8Array>> = {
   'taken.txt': 'taken\n',
 };
 
+/** A public key, whose private key no one has. */
+export const RECIPIENT = 'age1s6ak6qf9qwpstdkgwyfwsmp0lgd9yngs2pv9ujg8m8mhj2m2mcesgjp0a3';
+
 export const SEED_LINES: readonly string[] = [
   'put k/a 1 --ttl 1h',
   'put k/b 2',
@@ -53,6 +56,9 @@ export const SEED_LINES: readonly string[] = [
   'token add bob',
   'quota set k/ --keys 100',
   'quota set l/ --keys 100',
+  `secret protect s/ ${RECIPIENT}`,
+  `secret protect t/ ${RECIPIENT}`,
+  'put s/a 1 --secret',
 ];
 
 /**
@@ -172,6 +178,10 @@ export const LINES: Readonly<Record<string, readonly string[]>> = {
   'quota role': ['clerk --requests 10/s'],
   'quota show': ['k/'],
   'quota delete': ['k/'],
+  'secret keygen': ['new.key'],
+  'secret protect': [`u/ ${RECIPIENT}`],
+  'secret unprotect': ['t/'],
+  'secret encrypt': ['s/a secret.age', 's/a taken.txt --force'],
   'cert revoke': ['ann'],
   'machine dump': ['kv'],
   'machine skip': ['1'],

@@ -87,7 +87,7 @@ async function findUnusedFlags(
     for (const added of spellingsOf(option)) {
       const flagged = await recordRun(fixture, [...args, ...added]);
       if (option.long === '--json' && (flagged.status === 0 || flagged.stdout !== ''))
-        expect(findJsonError(flagged.stdout, command, args), line).toBeUndefined();
+        expect(findJsonError(flagged.stdout, command, args), `for ${line}`).toBeUndefined();
       if (findDifferences(plain, flagged).some((path) => !random.has(path))) return true;
     }
     return false;

@@ -156,3 +156,19 @@ test('only the entry of a service can ask', async () => {
   const file = writeSite({ environment: { KVORUM_ACCESS: 'shop-key' }, services: { web: { command: 'a' } } });
   await expect(loadSite(file)).rejects.toThrow('set it in the entry of each service');
 });
+
+test('a service has only the identity for secrets that its entry names', async () => {
+  const services = {
+    none: { command: 'a' },
+    asking: { command: 'a', environment: { KVORUM_ACCESS: 'site-credentials' } },
+    own: { command: 'a', environment: { KVORUM_IDENTITY_FILE: 'own.key' } },
+  };
+  const { programs } = await loadSite(
+    writeSite({ environment: { KVORUM_IDENTITY_FILE: 'site.key' }, services }),
+  );
+  expect(programs.map(({ environment }) => environment['KVORUM_IDENTITY_FILE'])).toEqual([
+    undefined,
+    undefined,
+    'own.key',
+  ]);
+});

@@ -12,6 +12,8 @@ import { ticket, viewedTickets as tickets } from '../../../client/collection/fix
  */
 export type ClientEntryPoint = string | ((client: Client) => unknown);
 
+const RECIPIENT = 'age1s6ak6qf9qwpstdkgwyfwsmp0lgd9yngs2pv9ujg8m8mhj2m2mcesgjp0a3';
+
 /** The client's sub-APIs, keyed by the property or method that returns each. */
 export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
   '': (client) => client,
@@ -33,6 +35,7 @@ export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
   past: ({ past }) => past,
   alerts: ({ alerts }) => alerts,
   quotas: ({ quotas }) => quotas,
+  secrets: ({ secrets }) => secrets,
   gateway: ({ gateway }) => gateway,
   auth: ({ auth }) => auth,
   members: ({ members }) => members,
@@ -216,6 +219,13 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'past.erase': ({ past }) => past.erase(),
   'past.erasures': 'anyone may list the erasures, which hold only positions and times',
   'past.limits': ({ past }) => past.limits(),
+  'secrets.get': ({ secrets }) => secrets.get('x'),
+  'secrets.mirror': ({ secrets }) => secrets.mirror('x').ready,
+  'secrets.protect': ({ secrets }) => secrets.protect('x', [RECIPIENT]),
+  'secrets.unprotect': ({ secrets }) => secrets.unprotect('x'),
+  'secrets.list': 'each user may know the protected prefixes and their public keys',
+  'secrets.encrypt': 'it needs only the public keys',
+  'secrets.put': 'it calls `kv.put`, and only in a protected prefix',
   'quotas.set': ({ quotas }) => quotas.set('x', { keysMax: 1 }),
   'quotas.delete': ({ quotas }) => quotas.delete('x'),
   'quotas.setRequests': ({ quotas }) => quotas.setRequests({ user: 'anonymous' }, 5),

@@ -12,12 +12,8 @@ import {
 } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { identitiesOf, recipientsOf } from '../../../cli/commands/clusters/backup/key-flags.ts';
-import {
-  decryptStream,
-  encryptStream,
-  type Identities,
-  readStamp,
-} from '../../../src/operations/backup/age-stream.ts';
+import { decryptStream, encryptStream, type Identities } from '../../../src/lib/age/age-stream.ts';
+import { readAgeHeader } from '../../../src/lib/base/age-header.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** Size of a chunk of plaintext in the age format, and of its authentication tag. */
@@ -52,7 +48,7 @@ test('a stamped file can have a post-quantum recipient, a classic one, or both',
   for (const keys of [[hybrid], [KEY], [hybrid, KEY]]) {
     const recipients = await Promise.all(keys.map(identityToRecipient));
     const stored = await buffer((await encryptStream(inChunks(Buffer.from('a')), recipients, 'b')).bytes);
-    expect(readStamp(stored)).toBe('b');
+    expect(readAgeHeader(stored)?.stamp).toBe('b');
     for (const key of keys) expect(String(await decrypt(stored, [key]))).toBe('a');
   }
 });

@@ -4,9 +4,10 @@
  */
 
 import type { webcrypto } from 'node:crypto';
-import type { Decrypter, Identity, Recipient, Stanza } from 'age-encryption';
-import { StoreError } from '../../lib/base/errors.ts';
-import { OperationError } from '../../lib/base/operation-error.ts';
+import type { Decrypter, Encrypter, Identity, Recipient, Stanza } from 'age-encryption';
+import { isEncrypted, STAMP_STANZA } from '../base/age-header.ts';
+import { StoreError } from '../base/errors.ts';
+import { OperationError } from '../base/operation-error.ts';
 
 /** Public keys (`age1…`). Without any, nothing is encrypted. */
 export type Recipients = readonly string[];
@@ -25,27 +26,11 @@ export const AGE_SUFFIX = '.age';
 
 /** What to do with keys and files that only the `age` program supports. */
 export const USE_AGE_ADVICE =
-  'For SSH keys, plugins, passphrases and ASCII armor, pipe the backup through the `age` program, with - as the file.';
+  'Only the `age` program supports SSH keys, plugins, passphrases and ASCII armor. To use them for a backup, pipe it through that program, with - as the file.';
 
-const MAGIC = 'age-encryption.org/';
-/** Type of the header's stanza that holds a stamp. Readers of the age format ignore stanzas of unknown types. */
-const STAMP_STANZA = 'kvorum-stamp';
 const ARMOR_MAGIC = '-----BEGIN AGE ENCRYPTED FILE-----';
 /** Precedes an X25519 private key in PKCS #8 (RFC 8410, section 7). */
 const X25519_PKCS8_START: Buffer = Buffer.from('302e020100300506032b656e04220420', 'hex');
-
-/** Whether a file that starts with these bytes is in the binary age format. */
-export function isEncrypted(start: Uint8Array): boolean {
-  return startsWith(start, MAGIC);
-}
-
-/** Returns the stamp with which a file was encrypted, if any. */
-export function readStamp(file: Uint8Array): string | undefined {
-  if (!isEncrypted(file)) return undefined;
-  const bytes = Buffer.from(file.buffer, file.byteOffset, file.length);
-  const header = bytes.toString('latin1', 0, bytes.indexOf('\n---'));
-  return new RegExp(`^-> ${STAMP_STANZA} (\\w+)$`, 'm').exec(header)?.[1];
-}
 
 /**
  * Encrypts a stream to the recipients, with backpressure. Without recipients, returns it unchanged.
@@ -58,25 +43,41 @@ export async function encryptStream(
   stamp?: string,
 ): Promise<EncryptedStream> {
   if (recipients.length === 0) return { bytes: plain, identities: [] };
+  const identities: Identity[] = [];
+  const encrypter = await createEncrypter(recipients, stamp, (fileKey) =>
+    identities.push({ unwrapFileKey: () => fileKey }),
+  );
+  return { bytes: await encrypter.encrypt(toWebStream(plain[Symbol.asyncIterator]())), identities };
+}
+
+/**
+ * Returns an encrypter that stamps the header of each file.
+ *
+ * @param onFileKey - receives each file's random key, with which the writer can verify what it has stored
+ */
+export async function createEncrypter(
+  recipients: Recipients,
+  stamp: string | undefined,
+  onFileKey?: (fileKey: Uint8Array) => void,
+): Promise<Encrypter> {
   const age = await import('age-encryption');
   const parser = new age.Encrypter();
   for (const recipient of recipients) parser.addRecipient(recipient);
   // The library exports no parser of public keys, so its version is pinned.
   const parsed = (parser as unknown as { readonly recipients: readonly Recipient[] }).recipients;
-  const identities: Identity[] = [];
   const encrypter = new age.Encrypter();
   // One recipient writes all stanzas. The library would take a separate one for the stamp as post-quantum, and refuse it
-  // beside a classic key. It also captures the file's random key, with which the writer can verify what it has stored.
+  // beside a classic key.
   encrypter.addRecipient({
     wrapFileKey: async (fileKey) => {
-      identities.push({ unwrapFileKey: () => fileKey });
+      onFileKey?.(fileKey);
       const stanzas = (await Promise.all(parsed.map(async (each) => each.wrapFileKey(fileKey)))).flat();
       return stamp === undefined
         ? stanzas
         : [...stanzas, new age.Stanza([STAMP_STANZA, stamp], new Uint8Array())];
     },
   });
-  return { bytes: await encrypter.encrypt(toWebStream(plain[Symbol.asyncIterator]())), identities };
+  return encrypter;
 }
 
 /**
@@ -116,7 +117,7 @@ async function* decrypted(
     }
   }
   try {
-    yield* await (await decrypterOf(identities)).decrypt(toWebStream(observed()));
+    yield* await (await createDecrypter(identities)).decrypt(toWebStream(observed()));
   } catch (cause) {
     throw cause === sourceError ? cause : decryptionError(cause, name);
   }
@@ -129,7 +130,7 @@ export function fileDecrypter(
   let decrypter: Promise<Decrypter> | undefined;
   return async (file, name) => {
     if (!needsDecryption(file, identities, name)) return file;
-    decrypter ??= decrypterOf(identities);
+    decrypter ??= createDecrypter(identities);
     return (await decrypter).decrypt(file).catch((cause: unknown) => {
       throw decryptionError(cause, name);
     });
@@ -176,7 +177,8 @@ function needsDecryption(start: Uint8Array, identities: Identities, name: string
   throw new OperationError('IDENTITY_MISSING', `${name} is encrypted`, advice);
 }
 
-async function decrypterOf(identities: Identities): Promise<Decrypter> {
+/** Returns a decrypter that throws `NoMatch` for a file that none of the identities opens. */
+export async function createDecrypter(identities: Identities): Promise<Decrypter> {
   const age = await import('age-encryption');
   const decrypter = new age.Decrypter();
   for (const identity of identities) decrypter.addIdentity(await imported(identity));
@@ -194,7 +196,7 @@ async function imported(identity: string | Identity): Promise<string | Identity 
 }
 
 /** Thrown if none of the identities belongs to a recipient of the file. */
-class NoMatch extends Error {
+export class NoMatch extends Error {
   /** Whether the file has a recipient of a key type that Kvorum can decrypt without the `age` program. */
   readonly isNative: boolean;
 
