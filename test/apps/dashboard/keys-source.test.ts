@@ -1,3 +1,4 @@
+import { generateHybridIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import type { KeysData } from '../../../src/apps/dashboard/sources/keys-data.ts';
 import { followKeys } from '../../../src/apps/dashboard/sources/keys-source.ts';
@@ -32,4 +33,15 @@ test('a search finds a key beyond those that a large deletion lists', async () =
     .commit();
   await store.kv.deletePrefix('a/');
   expect(await deletedAt(store, 'in=a/&q=2099')).toContain('a/2099');
+});
+
+test('the history of a protected key hides its plaintext from before protect', async () => {
+  await using store = memoryStore();
+  const { revision } = await store.kv.put('s/a', 'hunter2');
+  await store.secrets.protect('s/', [await identityToRecipient(await generateHybridIdentity())]);
+  for (const opened of [revision, revision + 1]) {
+    const { history } = await firstData<KeysData>(followKeys, store, `key=s/a&revision=${opened}`);
+    expect(history).toMatchObject({ changes: { length: 2 }, opened: { value: { form: 'secret' } } });
+    expect(JSON.stringify(history)).not.toContain('hunter');
+  }
 });

@@ -1,6 +1,11 @@
+import { toBinary } from '../../../client/bytes.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
-import { hasSecretStamp, SECRET_MASK } from '../../../core/machine/store/secrets/secret-requests.ts';
+import {
+  findRule,
+  hasSecretStamp,
+  SECRET_MASK,
+} from '../../../core/machine/store/secrets/secret-requests.ts';
 import { unlessCode } from '../../../lib/base/unless-code.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { textOrSize } from '../../../lib/diff/diff-values.ts';
@@ -8,8 +13,13 @@ import { markChangedWords } from '../../../lib/diff/mark-changed-words.ts';
 import { numberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { KeyChange, KeyComparison, KeyHistory, KeyVersion } from './keys-data.ts';
-import { shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
+import { shownSecret, shownValue, VALUE_BYTES_MAX } from './shown-value.ts';
 import type { SourceContext } from './view-source.ts';
+
+/** The history of a protected key may have plaintext from before its protection, which a page must not show. */
+interface HistoryContext extends SourceContext {
+  readonly isProtected?: boolean;
+}
 
 /** Maximum number of changes of a key sent to a page. */
 const CHANGES_MAX = 20;
@@ -39,7 +49,8 @@ export function keyHistoryReader(
     );
     const lacksRule = (await ifAllowed(isKept)) === false;
     if (known?.latest === latest && known.oldestRevision === oldestRevision) return { ...known, lacksRule };
-    const changes = await readChanges(context, key, CHANGES_MAX + 1, before);
+    const isProtected = findRule(await client.secrets.rules(call), toBinary(key)) !== undefined;
+    const changes = await readChanges({ ...context, isProtected }, key, CHANGES_MAX + 1, before);
     const isOpen = revision !== undefined && latest > 0;
     const chosen = [against, latest].find((each) => each !== undefined && each !== revision);
     const other = chosen ?? (await previousRevision(context, key, latest, oldestRevision));
@@ -49,7 +60,8 @@ export function keyHistoryReader(
       hasOlder: changes.length > CHANGES_MAX,
       oldestRevision,
       lacksRule,
-      opened: isOpen && (await readVersion(context, key, entry, { revision, against: other })),
+      opened:
+        isOpen && (await readVersion({ ...context, isProtected }, key, entry, { revision, against: other })),
     };
     return known;
   };
@@ -71,7 +83,7 @@ function parseRevision(text: string | null): number | undefined {
 }
 
 async function readChanges(
-  { client, signal }: SourceContext,
+  { client, signal, isProtected = false }: HistoryContext,
   key: Uint8Array,
   count: number,
   before?: number,
@@ -79,23 +91,23 @@ async function readChanges(
   const changes: KeyChange[] = [];
   const options = { pageSize: count, consistency: 'stale', signal, ...withoutUndefined({ before }) } as const;
   for await (const event of client.past.history(key, options))
-    if (changes.push(changeOf(event)) === count) break;
+    if (changes.push(changeOf(event, isProtected ? shownSecret : shownValue)) === count) break;
   return changes;
 }
 
-function changeOf({ revision, expired, value, author }: KvEvent): KeyChange {
+function changeOf({ revision, expired, value, author }: KvEvent, show: typeof shownValue): KeyChange {
   const signed = {
     revision,
     ...(author && { atMs: author.wallMs, user: author.user }),
     ...withoutUndefined({ message: author?.message }),
   };
   if (value === undefined) return { ...signed, kind: expired ? 'expired' : 'deleted' };
-  return { ...signed, kind: 'put', value: shownValue(value, LISTED_BYTES_MAX) };
+  return { ...signed, kind: 'put', value: show(value, LISTED_BYTES_MAX) };
 }
 
 /** @param against - the revision to compare with; undefined if there is none */
 async function readVersion(
-  { client, signal }: SourceContext,
+  { client, signal, isProtected = false }: HistoryContext,
   key: Uint8Array,
   current: KeyValue | undefined,
   { revision, against }: { readonly revision: number; readonly against: number | undefined },
@@ -106,7 +118,7 @@ async function readVersion(
   const found = await unlessCode(reads, 'REVISION_COMPACTED', 'REVISION_FUTURE');
   if (found === undefined) return 'unreadable';
   const [entry, other] = found;
-  const restore = compare(current, entry);
+  const restore = compare(current, entry, { isProtected });
   // This is the rule by which `past.rollback` refuses.
   const expires =
     restore.effect === 'none'
@@ -114,23 +126,28 @@ async function readVersion(
       : current?.expires === true || entry?.expires === true;
   return {
     revision,
-    value: entry !== undefined && shownValue(entry.value, VALUE_BYTES_MAX),
-    compared: against !== undefined && { against, ...compare(other, entry) },
+    value: entry !== undefined && (isProtected ? shownSecret : shownValue)(entry.value, VALUE_BYTES_MAX),
+    compared: against !== undefined && { against, ...compare(other, entry, { isProtected }) },
     restore: expires ? 'expires' : restore,
   };
 }
 
-function compare(before: KeyValue | undefined, after: KeyValue | undefined): KeyComparison {
-  const diff = markChangedWords(numberedDiff(textOf(before), textOf(after)));
+function compare(
+  before: KeyValue | undefined,
+  after: KeyValue | undefined,
+  protection: Pick<HistoryContext, 'isProtected'>,
+): KeyComparison {
+  const diff = markChangedWords(numberedDiff(textOf(before, protection), textOf(after, protection)));
   if (before === undefined) return { effect: after === undefined ? 'none' : 'create', diff };
   if (after === undefined) return { effect: 'delete', diff };
   return { effect: Buffer.compare(before.value, after.value) === 0 ? 'none' : 'change', diff };
 }
 
 /** The revision tells two binary values of one size apart. */
-function textOf(entry: KeyValue | undefined): string {
+function textOf(entry: KeyValue | undefined, { isProtected }: Pick<HistoryContext, 'isProtected'>): string {
   if (entry === undefined) return '';
-  if (hasSecretStamp(entry.value)) return `${SECRET_MASK} from revision ${entry.modRevision}\n`;
+  if (isProtected === true || hasSecretStamp(entry.value))
+    return `${SECRET_MASK} from revision ${entry.modRevision}\n`;
   const text = textOrSize(entry.value);
   return typeof text === 'string'
     ? text

@@ -5,9 +5,13 @@ import type { ShownValue } from './keys-data.ts';
 /** Maximum bytes of an opened value that are sent to a page. */
 export const VALUE_BYTES_MAX = 65_536;
 
+export function shownSecret({ length }: Uint8Array): ShownValue {
+  return { form: 'secret', shown: SECRET_MASK, bytes: length, isCut: false };
+}
+
 /** @param bytesMax - maximum number of bytes to show; a UTF-8 character split by this limit is dropped */
 export function shownValue(value: Uint8Array, bytesMax: number): ShownValue {
-  if (hasSecretStamp(value)) return { form: 'secret', shown: SECRET_MASK, bytes: value.length, isCut: false };
+  if (hasSecretStamp(value)) return shownSecret(value);
   const isText = isUtf8(value);
   const start = value.subarray(0, bytesMax);
   return {
