@@ -35,11 +35,11 @@ export async function readPrefixVariables(
       if (!isDirectoryMarker(entry) && !inner.some((other) => entry.key.startsWith(other)))
         winners.set(entry.key.slice(prefix.length), entry);
   }
-  const variables = Array.from(winners, async ([name, stored]) => {
-    const entry = await client.secrets.open(stored, call);
-    return isDirectoryMarker(entry) ? [] : [[name, valueOf(name, entry, ownNames)] as const];
-  });
-  return Object.fromEntries((await Promise.all(variables)).flat());
+  const variables = Array.from(
+    winners,
+    async ([name, entry]) => [name, valueOf(name, await client.secrets.open(entry, call), ownNames)] as const,
+  );
+  return Object.fromEntries(await Promise.all(variables));
 }
 
 function valueOf(name: string, entry: KeyValue, ownNames: readonly string[]): string {

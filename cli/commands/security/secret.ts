@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { toKey } from '../../../src/client/bytes.ts';
 import { readKeySnapshot } from '../../../src/client/mvcc/replace-keys.ts';
 import { createRule } from '../../../src/client/secrets/secret-cipher.ts';
+import { isSecretFor } from '../../../src/core/machine/store/secrets/secret-requests.ts';
 import { readIdentities } from '../../../src/lib/age/age-keys.ts';
 import { isEncrypted } from '../../../src/lib/base/age-header.ts';
 import { writeNewFiles } from '../../../src/lib/files/new-files.ts';
@@ -129,10 +130,16 @@ async function protectPrefix(
   const protect = ({ client, call }: CliContext): Promise<number> =>
     client.secrets.protectKeys(rule, snapshot, call);
   await checkDryRun(cli, flags, protect);
+  const changed = [...snapshot.entries].flatMap(([key, entry]) =>
+    isSecretFor(rule, key, entry.value) ? [] : entry,
+  );
   const look = () => ({
     question: `Encrypt ${plural(plain.length, 'value')}? ${WARNING}`,
-    gone: plain.map(({ keyBytes }) => `the plaintext of ${toWord(keyBytes)}`),
-    changes: plain.map(({ keyBytes }) => ({ key: toJsonBytes(keyBytes), action: 'encrypt' })),
+    gone: changed.map(
+      ({ keyBytes, value }) =>
+        `the ${isEncrypted(value) ? 'ciphertext' : 'plaintext'} of ${toWord(keyBytes)}`,
+    ),
+    changes: changed.map(({ keyBytes }) => ({ key: toJsonBytes(keyBytes), action: 'encrypt' })),
   });
   const asks = plain.length > 0 || flags.dryRun === true;
   if (asks && !(await isExplicitlyConfirmed(flags, look, WARNING))) return;

@@ -3,6 +3,7 @@ import {
   checkSecret,
   findRule,
   hasSecretStamp,
+  isSecretFor,
   SECRET_PREFIXES_MAX,
   SECRET_REQUESTS,
   type SecretQuery,
@@ -11,7 +12,7 @@ import {
   SECRETS,
   type StoredSecretRule,
 } from '../../core/machine/store/secrets/secret-requests.ts';
-import { isEncrypted, readAgeHeader } from '../../lib/base/age-header.ts';
+import { isEncrypted } from '../../lib/base/age-header.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
 import { readOptions } from '../../lib/base/read-options.ts';
@@ -102,7 +103,8 @@ export class SecretsClient {
       try {
         return await send(await encryptSecret(rule, binary, plain), call());
       } catch (error) {
-        if (!(error instanceof StoreError) || error.code !== 'BAD_REQUEST') throw error;
+        if (!(error instanceof StoreError) || error.code !== 'BAD_REQUEST' || error.outcome === 'unknown')
+          throw error;
         const { revision } = rule;
         [rule] = await this.#rules({ key: binary }, call());
         if (rule?.revision === revision) throw error;
@@ -202,7 +204,7 @@ export class SecretsClient {
       );
     const puts = [];
     for (const [key, { keyBytes, value }] of entries) {
-      if (hasSecretStamp(value) && checkSecret(rule, key, value) === undefined) continue;
+      if (isSecretFor(rule, key, value)) continue;
       const plain = isEncrypted(value) ? await this.#decrypter.decrypt(key, value) : value;
       puts.push(op.put(keyBytes, await encryptSecret(rule, key, plain), { keepTtl: true }));
     }
@@ -240,19 +242,28 @@ export class SecretsClient {
     const files = [...entries].filter(([, { value }]) => isEncrypted(value));
     const rules = files.length === 0 ? [] : await this.rules(read);
     const values = new Map<string, Pick<KeyValue, 'value' | 'expires'>>(entries);
-    for (const [key, { value, modRevision, expires }] of files) {
+    for (const [key, entry] of files) {
       const rule = findRule(rules, key);
-      if (rule === undefined) continue;
-      const hasStamp = readAgeHeader(value)?.stamp !== undefined;
-      if (hasStamp ? checkSecret(rule, key, value) === undefined : modRevision >= rule.revision) continue;
-      const plain = await this.#decrypter.decrypt(key, value);
-      // A secret that has only been encrypted again since then stays as it is.
-      const now = current.entries.get(key)?.value;
-      const opened = now && (await unlessCode(this.#decrypter.decrypt(key, now), 'DENIED'));
-      const isSame = now !== undefined && opened !== undefined && Buffer.compare(opened, plain) === 0;
-      values.set(key, { value: isSame ? now : await encryptSecret(rule, key, plain), expires });
+      const value = rule && (await this.encryptAgain(rule, key, entry, current.entries.get(key)));
+      if (value !== undefined) values.set(key, { value, expires: entry.expires });
     }
     return values;
+  }
+
+  /** @internal Returns an earlier value of a key, encrypted to the readers of its rule. */
+  async encryptAgain(
+    rule: StoredSecretRule,
+    key: string,
+    { value, modRevision }: Pick<KeyValue, 'value' | 'modRevision'>,
+    current: KeyValue | undefined,
+  ): Promise<Uint8Array> {
+    const isCurrent = hasSecretStamp(value) || modRevision >= rule.revision;
+    if (isCurrent && checkSecret(rule, key, value) === undefined) return value;
+    const plain = isEncrypted(value) ? await this.#decrypter.decrypt(key, value) : value;
+    // A secret that has only been encrypted again since then stays as it is.
+    const opened = current && (await unlessCode(this.#decrypter.decrypt(key, current.value), 'DENIED'));
+    const isSame = current !== undefined && opened !== undefined && Buffer.compare(opened, plain) === 0;
+    return isSame ? current.value : encryptSecret(rule, key, plain);
   }
 }
 

@@ -7,6 +7,8 @@ export const STAMP_STANZA = 'kvorum-stamp';
 
 const MAGIC = 'age-encryption.org/';
 const LINE_FEED = 10;
+/** An empty plaintext leaves only the payload's nonce and one authentication tag. */
+const EMPTY_PAYLOAD_BYTES = 32;
 /** Matches the first line of a stanza for a public key. Some programs add further stanzas that are for no one. */
 const RECIPIENT_STANZA = /^-> (?:X25519|mlkem768x25519|(?:mlkem768)?p256tag\w*) /;
 
@@ -14,6 +16,8 @@ export interface AgeHeader {
   readonly stamp: string | undefined;
   /** Number of public keys to which the file is encrypted. */
   readonly recipients: number;
+  /** Whether the plaintext has no bytes. */
+  readonly isEmpty: boolean;
 }
 
 /** Whether a file that starts with these bytes is in the binary age format. */
@@ -28,7 +32,8 @@ export function readAgeHeader(file: Uint8Array): AgeHeader | undefined {
   let recipients = 0;
   for (let from = 0, to = file.indexOf(LINE_FEED); to !== -1; to = file.indexOf(LINE_FEED, from)) {
     const line = binaryText(file, from, to);
-    if (/^--- [\w+/]{43}$/.test(line)) return { stamp, recipients };
+    if (/^--- [\w+/]{43}$/.test(line))
+      return { stamp, recipients, isEmpty: file.length === to + 1 + EMPTY_PAYLOAD_BYTES };
     if (line.startsWith(`-> ${STAMP_STANZA} `)) stamp ??= line.split(' ')[2];
     if (RECIPIENT_STANZA.test(line)) recipients++;
     from = to + 1;

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { Encrypter } from 'age-encryption';
 import { expect, test } from 'vitest';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { ConsulFixture } from '../../apps/consul/consul-fixture.ts';
 import { EtcdFixture } from '../../apps/etcd/etcd-fixture.ts';
@@ -111,6 +112,25 @@ test('a change of readers or a rollback across one needs an identity, and otherw
   expect(await reader.past.rollback('s/a', revision)).toMatchObject({ differences: [] });
   await writer.secrets.put('s/a', 'two');
   await expect(writer.past.rollback('s/a', revision)).rejects.toMatchObject({ code: 'DENIED' });
+  expect((await reader.secrets.get('s/a'))?.text()).toBe('two');
+});
+
+test('a write that may have been applied before the readers changed is not repeated', async () => {
+  const { writer, reader, keys } = await setUp();
+  const both = [keys.recipient, (await createReader()).recipient];
+  // The response is lost, and the leader refuses the retransmission, whose value is for the former readers.
+  const refusal = new StoreError('BAD_REQUEST', 'not encrypted to its current readers', {
+    outcome: 'unknown',
+  });
+  let sentCount = 0;
+  const written = writer.secrets.write('s/a', 'one', {}, async (encrypted) => {
+    await writer.kv.put('s/a', encrypted);
+    if (sentCount++ > 0) return;
+    await reader.secrets.protect('s/', both);
+    await reader.secrets.put('s/a', 'two');
+    throw refusal;
+  });
+  await expect(written).rejects.toBe(refusal);
   expect((await reader.secrets.get('s/a'))?.text()).toBe('two');
 });
 

@@ -15,6 +15,7 @@ import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { note, print, printDone, printJson, toJsonBytes, toWord } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
+import { secretRestorer } from './secret-restorer.ts';
 
 /** A backup that has been verified, and that can be read several times. */
 export interface VerifiedBackup {
@@ -40,7 +41,11 @@ export async function restoreExactly(
   { client, call }: Pick<CliContext, 'client' | 'call'>,
 ): Promise<void> {
   const { dryRun = false, json = false } = flags;
-  const readKeys = (): AsyncGenerator<BackedUpKey, void> => keysOf(backup, prefix);
+  const forReaders = await secretRestorer({ client, call }, backup.header);
+  async function* readKeys(): AsyncGenerator<BackedUpKey, void> {
+    for await (const key of allKeysOf(await backup.open(), Buffer.from(prefix), backup.timeMs))
+      yield forReaders(key);
+  }
   const restore = new ExactRestore({
     kv: client.kv,
     call,
@@ -94,10 +99,6 @@ async function confirm({ yes, json }: ConfirmFlags, plan: string, firstChanges: 
   if (yes === true) return;
   const advice = 'Review the changes with --dry-run, and confirm them with --yes.';
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, 'nothing was changed', advice);
-}
-
-async function* keysOf({ open, timeMs }: VerifiedBackup, prefix: string): AsyncGenerator<BackedUpKey, void> {
-  yield* allKeysOf(await open(), Buffer.from(prefix), timeMs);
 }
 
 /** Counts changes, and keeps the first ones. */

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import type { Backup, BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import type { RestoredBackup } from '../../../../src/node/backup/restore-backup.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
@@ -18,6 +19,7 @@ import { describeRestoredAccess } from '../restored-access.ts';
 import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { readLineage } from './lineage-flags.ts';
+import { secretRestorer } from './secret-restorer.ts';
 
 const HELP = `
 With a directory, the command creates the first node of a new cluster there. Start it with
@@ -158,7 +160,7 @@ async function restorePrefix(
 /** @param options - `timeMs`: the log time of the backup, from which the remaining TTLs follow */
 async function putKeys(
   { client, call }: CliContext,
-  { records }: Backup,
+  { header, records }: Backup,
   {
     prefix,
     overwrite,
@@ -166,11 +168,21 @@ async function putKeys(
   }: { readonly prefix: string; readonly overwrite: boolean; readonly timeMs: number },
 ): Promise<{ readonly restored: number; readonly kept: number }> {
   const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
+  const forReaders = await secretRestorer({ client, call }, header);
+  let refusal: StoreError | undefined;
   let restored = 0;
   let kept = 0;
   for await (const part of records()) {
     const found = keysAmong(part, Buffer.from(prefix), timeMs);
-    const puts = found.map(async ({ key, value, ...expiry }) => {
+    const puts = found.map(async (stored) => {
+      // A secret that does not open must not keep back the other keys.
+      const entry = await forReaders(stored).catch(async (error: unknown) => {
+        if (!(error instanceof StoreError) || error.reason !== 'secret') throw error;
+        if (!overwrite && (await client.kv.get(stored.key, call)) !== undefined) kept++;
+        else refusal ??= error;
+      });
+      if (entry === undefined) return;
+      const { key, value, ...expiry } = entry;
       const options = { ...call, ...expiry };
       const done = overwrite
         ? await client.kv.put(key, value, options)
@@ -180,5 +192,6 @@ async function putKeys(
     });
     await Promise.all(puts);
   }
+  if (refusal !== undefined) throw refusal;
   return { restored, kept };
 }

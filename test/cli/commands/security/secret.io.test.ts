@@ -141,3 +141,63 @@ test('backups and exports of JSON lines keep the bytes of a secret, and restore 
     expect((await reader('get c/s/PIN')).stdout).toBe('hunter2');
   }
 });
+
+test('a table of an earlier revision shows "(secret)" for the plaintext from before protect', async () => {
+  const { reader, revision } = await setUp();
+  for (const keys of ['--prefix c/', 'c/MODE c/s/PIN'])
+    expect((await reader(`get ${keys} --rev ${revision}`)).stdout).toMatch(/safe[^]*\(secret\)/);
+});
+
+test('a folder marker that protect has encrypted is still no file and no variable', async () => {
+  const { client, cwd, writer } = await setUp();
+  await client.secrets.put('c/s/', '');
+  expect(await writer('export repo/ --prefix c/ --encrypted')).toMatchObject({ status: 0 });
+  expect(statSync(join(cwd, 'repo/s/PIN')).isFile()).toBe(true);
+  await client.secrets.put('c/s/', 'x');
+  expect(await writer('export other/ --prefix c/ --encrypted')).toMatchObject({ status: 2 });
+});
+
+test('the dry run of a change of readers lists the secrets that it would encrypt again', async () => {
+  const { reader, recipient } = await setUp();
+  const other = (await reader('secret keygen ops.key')).stdout.trim();
+  const changesFor = async (recipients: string): Promise<unknown> =>
+    JSON.parse((await reader(`secret protect c/s/ ${recipients} --dry-run --json`)).stdout).changes;
+  expect(await changesFor(other)).toEqual([{ key: 'c/s/PIN', action: 'encrypt' }]);
+  expect(await changesFor(recipient)).toEqual([]);
+});
+
+test('a backup from before a change of readers restores keys, and its secrets for the current readers', async () => {
+  const { client, writer, reader, recipient } = await setUp();
+  const late = Array.from({ length: 3_000 }, (_, at) => `c/t/${at}`);
+  await Promise.all(late.map((key) => client.kv.put(key, 'x')));
+  await writer('backup save saved.backup');
+  const other = (await writer('secret keygen ops.key')).stdout.trim();
+  await reader(`secret protect c/s/ ${recipient} ${other}`);
+  const restore = 'backup restore saved.backup --prefix c/ --yes';
+  const denied = { status: 5, stderr: expect.stringContaining('KVORUM_IDENTITY_FILE') };
+  // A secret that exists needs no identity, and one that is missing does not keep back the other keys.
+  expect(await writer(restore)).toMatchObject({ status: 0 });
+  await client.kv.deletePrefix('c/');
+  expect(await writer(`${restore} --exact`)).toMatchObject(denied);
+  expect(await client.kv.count({ prefix: 'c/' })).toBe(0);
+  expect(await writer(restore)).toMatchObject(denied);
+  expect(await client.kv.count({ prefix: 'c/t/' })).toBe(late.length);
+  for (const flag of ['', ' --overwrite', ' --exact']) {
+    await (flag === '' ? client.kv.delete('c/s/PIN') : client.secrets.put('c/s/PIN', 'other'));
+    expect(await reader(restore + flag), `for ${flag}`).toMatchObject({ status: 0 });
+    expect((await reader('get c/s/PIN')).stdout, `for ${flag}`).toBe('hunter2');
+  }
+  expect(JSON.parse((await reader(`${restore} --exact --json`)).stdout)).toMatchObject({ changed: 0 });
+});
+
+test('a backup from before protect restores its plaintext as secrets', async () => {
+  const { client, writer, reader, recipient } = await setUp();
+  await client.kv.put('t/PIN', 'hunter6');
+  await writer('backup save saved.backup');
+  await writer(`secret protect t/ ${recipient} --yes`);
+  for (const flag of ['', ' --exact']) {
+    await client.kv.delete('t/PIN');
+    expect(await writer(`backup restore saved.backup --prefix t/ --yes${flag}`)).toMatchObject({ status: 0 });
+    expect([(await writer('get t/PIN')).status, (await reader('get t/PIN')).stdout]).toEqual([5, 'hunter6']);
+  }
+});

@@ -127,6 +127,11 @@ export function checkSecret(rule: SecretRule, key: string, value: Uint8Array): s
   return isCurrent ? undefined : 'this value is not encrypted to its current readers, so encrypt it again';
 }
 
+/** Whether Kvorum has encrypted a value for this key, and to the readers of this rule. */
+export function isSecretFor(rule: SecretRule, key: string, value: Uint8Array): boolean {
+  return hasSecretStamp(value) && checkSecret(rule, key, value) === undefined;
+}
+
 function hexOf(key: string): string {
   return key.replaceAll(/[^]/g, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0'));
 }
