@@ -5,8 +5,26 @@ import { readWords, resolveCommand } from './argument-aliases.ts';
 
 /** The words that users type as a subcommand, by their purpose. */
 const VERBS = {
-  list: ['list', 'ls'],
-  show: ['show', 'status', 'state', 'get', 'info', 'describe', 'inspect', 'leader', 'holder', 'owner', 'who'],
+  list: ['list', 'ls', 'leaders'],
+  show: [
+    'show',
+    'status',
+    'state',
+    'get',
+    'info',
+    'describe',
+    'inspect',
+    'leader',
+    'holder',
+    'owner',
+    'who',
+    'check',
+    'exists',
+    'current',
+    'holders',
+    'waiters',
+    'candidates',
+  ],
   watch: ['watch', 'observe', 'listen'],
   release: ['break', 'release', 'unlock', 'resign', 'free', 'stop', 'delete', 'del', 'remove', 'rm'],
   acquire: ['hold', 'lead', 'acquire', 'take', 'try', 'run', 'campaign', 'join'],
