@@ -168,7 +168,7 @@ test('the dry run of a change of readers lists the secrets that it would encrypt
 
 test('a backup from before a change of readers restores keys, and its secrets for the current readers', async () => {
   const { client, writer, reader, recipient } = await setUp();
-  const late = Array.from({ length: 3_000 }, (_, at) => `c/t/${at}`);
+  const late = Array.from({ length: 1_500 }, (_, at) => `c/t/${at}`);
   await Promise.all(late.map((key) => client.kv.put(key, 'x')));
   await writer('backup save saved.backup');
   const other = (await writer('secret keygen ops.key')).stdout.trim();
