@@ -63,7 +63,7 @@ export function runForBursts(
         },
         { withState: flags.withState === true },
       ),
-    async (revision, signal) =>
+    async (revision, { signal }) =>
       (await run({ revision }, signal)) ?? (++count === flags.limit ? EXIT.done : undefined),
   );
 }

@@ -3,7 +3,7 @@ import type { ConnectionEvent } from '../../src/client/options.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { AbortScope } from '../../src/lib/process/abort-scope.ts';
 import { durationText } from '../../src/lib/text/duration.ts';
-import { type DataFlags, withClient } from '../connection/data-command.ts';
+import { type CliContext, type DataFlags, withClient } from '../connection/data-command.ts';
 import { context } from '../context.ts';
 import { note, releaseWarnings } from '../output/output.ts';
 
@@ -13,12 +13,8 @@ export interface StreamFlags extends DataFlags {
   readonly wait?: number;
 }
 
-/** Prints or handles an event. Returning an exit status stops the watch. */
-export type WatchEventHandler<Event> = (
-  event: Event,
-  signal: AbortSignal,
-  client: Client,
-) => void | Promise<number | undefined>;
+/** Prints or handles an event. Returning an exit status stops the watch. Calls with `call` end with the wait. */
+export type WatchEventHandler<Event> = (event: Event, cli: CliContext) => void | Promise<number | undefined>;
 
 /** Opens a watch that is cancelled when the signal is aborted. */
 export type OpenWatch<Event> = (client: Client, signal: AbortSignal) => AsyncIterable<Event>;
@@ -45,9 +41,10 @@ export function streamEvents<Event>(
         releaseWarnings();
         reporter.begin();
         if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
+        const cli = { client, signal, call: { signal: waiting.signal, timeoutMs: Infinity } };
         for await (const event of events) {
           if (hasTimedOut()) break;
-          const status = await take(event, signal, client);
+          const status = await take(event, cli);
           if (status !== undefined) return context().setExitStatus(status);
         }
       } catch (error) {

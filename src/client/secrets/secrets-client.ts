@@ -200,7 +200,7 @@ export class SecretsClient {
     if (entries.size > PROTECTED_KEYS_MAX)
       throw badRequest(
         `one transaction encrypts at most ${PROTECTED_KEYS_MAX} keys`,
-        'Protect several longer prefixes.',
+        'Keep fewer keys under one protected prefix: move some to another one.',
       );
     const puts = [];
     for (const [key, { keyBytes, value }] of entries) {

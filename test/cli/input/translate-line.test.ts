@@ -17,7 +17,10 @@ test.each([
   ['get a/ --prefix --keys-only -w json', 'get --prefix=a/ --keys --json'],
   ['get --prefix --keys-only a/', 'get --prefix=a/ --keys'],
   ['get a --from-key --order DESCEND --consistency=s', 'get a --to= --reverse --stale'],
-  ['--cacert ca.pem -w table endpoint status --cluster', 'status --ca ca.pem --endpoint-check=status --cluster'],
+  [
+    '--cacert ca.pem -w table endpoint status --cluster',
+    'status --ca ca.pem --endpoint-check=status --cluster',
+  ],
   ['watch a/ --prefix --rev=3 --prev-kv', 'watch --prefix=a/ --from-rev=3 --previous'],
   ['del a --from-key', 'del a --to-end'],
   ['kv get -recurse a/', 'get --prefix a/'],

@@ -35,7 +35,7 @@ function intermittent(source: MirrorSource<string>) {
       fromRevision = (taken?.revision ?? 0) + 1;
       return taken;
     };
-    return { take } as ReturnType<typeof watch>;
+    return { take, [Symbol.asyncDispose]: async () => {} } as ReturnType<typeof watch>;
   };
   const deliver = (revision: number): Promise<void> => {
     wanted = revision;

@@ -19,7 +19,8 @@ interface PurgeFlags extends DataFlags, ConfirmFlags {
 
 const HELP = `
 --waiting deletes the messages that are ready, delayed or behind another of their group, and needs --yes in a script. It spares
-running jobs, failed messages, unfinished workflow runs, and messages that are sent after it has begun.`;
+running jobs, failed messages, unfinished workflow runs, and messages that are sent after it has begun.
+IDs that senders have chosen stay taken until "queue free-ids".`;
 
 /** Adds `kvorum queue purge`, which deletes a queue's dead letters, or its waiting messages. */
 export function addPurgeCommand(parent: Command): void {

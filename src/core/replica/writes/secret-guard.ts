@@ -85,7 +85,8 @@ export class SecretGuard {
   }
 
   #isProtected({ key }: { readonly kind: string; readonly key?: string }): boolean {
-    return key !== undefined && findRule(this.#rules, key) !== undefined;
+    if (key === undefined || this.#firstBytes[key.charCodeAt(0)] !== 1) return false;
+    return findRule(this.#rules, key) !== undefined;
   }
 
   /** Returns why a command must wait; undefined if it need not. A change of the rules brings its own rule. */
