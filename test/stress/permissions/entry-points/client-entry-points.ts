@@ -52,6 +52,7 @@ export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
 
 const OPENS = 'it only opens a part of the client';
 const BUILDS = 'it only adds to a transaction, which is judged when it is committed';
+const HAS_VALUES = 'it works on values that its caller has read, and asks only for the public keys';
 const JOB = defineJob('x');
 const FLOW = defineWorkflow('x', { signals: { x: true } });
 const change = { base: 0 };
@@ -226,6 +227,18 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'secrets.list': 'each user may know the protected prefixes and their public keys',
   'secrets.encrypt': 'it needs only the public keys',
   'secrets.put': 'it calls `kv.put`, and only in a protected prefix',
+  'secrets.rules': 'it is what `secrets.list` returns',
+  'secrets.write': 'it encrypts a value, which its caller sends',
+  'secrets.isSecret': HAS_VALUES,
+  'secrets.open': HAS_VALUES,
+  'secrets.encryptAgain': HAS_VALUES,
+  'secrets.forCurrentReaders': HAS_VALUES,
+  'secrets.protectKeys': ({ secrets }) =>
+    secrets.protectKeys(
+      { prefix: 'x', id: '0'.repeat(32), recipients: [RECIPIENT] },
+      { entries: new Map(), revision: 1 },
+      {},
+    ),
   'quotas.set': ({ quotas }) => quotas.set('x', { keysMax: 1 }),
   'quotas.delete': ({ quotas }) => quotas.delete('x'),
   'quotas.setRequests': ({ quotas }) => quotas.setRequests({ user: 'anonymous' }, 5),
@@ -301,6 +314,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'queue().forgetRun': (client) => client.queue('x').forgetRun(1),
   'queue().returnFailed': (client) => client.queue('x').returnFailed(),
   'queue().purgeFailed': (client) => client.queue('x').purgeFailed(),
+  'queue().purgeWaiting': (client) => client.queue('x').purgeWaiting({}),
   'queue().configure': (client) => client.queue('x').configure({ bytesMax: 0 }),
   'queue().remove': (client) => client.queue('x').remove(1),
   'queue().counts': (client) => client.queue('x').counts(),
