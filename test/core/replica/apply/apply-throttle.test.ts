@@ -6,6 +6,8 @@ import {
 import { COLLECTIONS } from '../../../../src/core/machine/features/collection/collection-requests.ts';
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
 import { INDEX_END } from '../../../../src/core/machine/features/collection/index-keys.ts';
+import { packBatch } from '../../../../src/core/machine/root/batch/batch-requests.ts';
+import type { KvPut } from '../../../../src/core/machine/store/keys/kv-types.ts';
 import { HEARTBEAT_TICKS, members, put, ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
 const APPLY_ENTRIES_MIN = 10;
@@ -193,7 +195,8 @@ const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
 
 test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
   const { cluster, write } = startedAt(1);
-  for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
+  for (const prefix of ['0/', '1/'])
+    write(packBatch(Array.from({ length: 300 }, (_, at) => put(prefix + at) as KvPut)));
   const callersByTurn = repliesByTurn(cluster, 'kv', [put('a'), remove('a'), remove('0/'), remove('1/')]);
   expect(callersByTurn).toEqual([[0, 1], [2], [3]]);
 });

@@ -25,10 +25,14 @@ function backfilling(
     sequence++;
     return cluster.command(COLLECTIONS, { collection, ...body }, { id, sequence, ackedBelow: sequence });
   };
-  send({ kind: 'define', definition: { key: 'id', indexes: [] } });
-  for (let key = 0; key < count; key++) {
-    send({ kind: 'write', mode: 'insert', document: JSON.stringify({ id: key, note }) });
-    if (key % 100 === 0) cluster.tick(1);
+  const definition = { key: 'id', indexes: [] };
+  send({ kind: 'define', definition });
+  for (let first = 0; first < count; first += 100) {
+    const documents = Array.from({ length: 100 }, (_, at) => JSON.stringify({ id: first + at, note }));
+    expect(send({ kind: 'insert-many', mode: 'insert', definition, documents })).toMatchObject({
+      kind: 'result',
+    });
+    cluster.tick(1);
   }
   const indexes = Array.from({ length: 20 }, (_, at) => ({ ...index, name: `byNote${at}` }));
   expect(send({ kind: 'define', definition: { key: 'id', indexes } })).toMatchObject({ kind: 'result' });

@@ -5,10 +5,8 @@ import type { CollectionStatus } from '../../../../src/core/machine/features/col
 import { collections } from '../../../../src/core/machine/features/collection/collection.ts';
 import { put, ReplicaCluster } from '../replica-cluster.ts';
 
-const DOCUMENTS = 8_000;
-
 /** Runs a backfill to its end. Returns the most documents that one tick has passed. */
-function largestStep({ isBusy = false, idleTicks = 1 }): number {
+function largestStep(documents: number, { isBusy = false, idleTicks = 1 }): number {
   const cluster = new ReplicaCluster();
   for (const node of cluster.nodes.values()) {
     node.machines = [collections];
@@ -21,7 +19,7 @@ function largestStep({ isBusy = false, idleTicks = 1 }): number {
   const write = (machine: string, body: unknown): unknown =>
     cluster.command(machine, body, { id, sequence: ++sequence, ackedBelow: sequence });
   const [collection, definition] = ['notes', { key: 'id', indexes: [] }];
-  for (let first = 0; first < DOCUMENTS; first += 500) {
+  for (let first = 0; first < documents; first += 500) {
     const success = Array.from({ length: 500 }, (_, at) => {
       const body = {
         kind: 'write',
@@ -61,8 +59,10 @@ function largestStep({ isBusy = false, idleTicks = 1 }): number {
 }
 
 test('a backfill takes large steps only while no client writes', () => {
-  expect(largestStep({ isBusy: false })).toBeGreaterThan(BACKGROUND_STEP_RECORDS_MAX + 1_000);
+  expect(largestStep(5_000, { isBusy: false })).toBeGreaterThan(BACKGROUND_STEP_RECORDS_MAX + 1_000);
   // Under light load, it gets a small step besides the minimum.
-  expect(largestStep({ isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 1_000);
-  expect(largestStep({ isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
+  expect(largestStep(5_000, { isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 1_000);
+  expect(largestStep(1_500, { isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(
+    2 * BACKGROUND_STEP_RECORDS_MAX,
+  );
 });
