@@ -1,5 +1,6 @@
+import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { EventBatch } from '../../../src/client/calls/event-batch.ts';
 import { Watches, type WatchOptions } from '../../../src/client/calls/watches.ts';
 import type { ClientSettings } from '../../../src/client/options.ts';
@@ -28,20 +29,23 @@ function setUp(watchBufferMax = 4) {
   const connection = {
     leader: { send },
     current: { send },
-    open: () => undefined,
+    open: () => void sent.push('connect'),
+    holds: 0,
+    hold: () => {
+      connection.holds++;
+      return () => connection.holds--;
+    },
     markUnavailable: () => void sent.push('unavailable'),
   };
   const settings = { watchBufferMax, backoffMinMs: 1, backoffMaxMs: 1 } as ClientSettings;
   let request = 0;
-  const watches = new Watches(
-    settings,
-    connection,
-    () => ++request,
-    () => Promise.resolve(10),
-  );
+  const storeRevision = vi.fn<() => Promise<number>>().mockResolvedValue(10);
+  const watches = new Watches(settings, connection, () => ++request, storeRevision);
   onTestFinished(() => watches.close());
   return {
     watches,
+    connection,
+    storeRevision,
     /** Returns the frames since the last call. */
     frames: () => sent.splice(0),
     open: (options: WatchOptions = { fromRevision: 1 }) =>
@@ -153,4 +157,97 @@ test('the size of events counts their keys, and the text and bytes at any depth'
   const values = [7, 'abc', new Uint8Array(3), { list: ['a', { bytes: new Uint8Array(2) }], none: null }];
   expect(values.map((value) => bytesOf(value) - empty)).toEqual([0, 3, 3, 3]);
   expect(new EventBatch([eventOf(1), { ...eventOf(2), key: 'abc' }]).bytes).toBe(2 * empty + 2);
+});
+
+test('a switch or a new leader resubscribes each watch that has no subscription, unless its buffer is full', () => {
+  const { open, deliver, frames, watches, connection } = setUp(1);
+  open();
+  deliver(0, 1);
+  open({ fromRevision: 7 });
+  frames();
+  watches.resume();
+  expect(frames()).toEqual([]);
+  const { leader } = connection;
+  Object.assign(connection, { leader: undefined });
+  watches.onSwitch();
+  // These belong to the previous connection.
+  deliver(6, 8);
+  watches.onEnded(2, 'DENIED', '');
+  connection.leader = leader;
+  watches.resume();
+  expect(frames()).toEqual(['connect', 'from 7']);
+});
+
+test('the start of a watch is confirmed only if this connection has not reported the revision before it', async () => {
+  const { open, deliver, watches, storeRevision } = setUp();
+  const queriesAfter = async (action: () => unknown): Promise<number> => {
+    storeRevision.mockClear();
+    action();
+    await nextTurn();
+    return storeRevision.mock.calls.length;
+  };
+  const from = (fromRevision: number) => (): unknown => open({ fromRevision });
+  expect([await queriesAfter(from(1)), await queriesAfter(from(2))]).toEqual([0, 1]);
+  deliver(1, 5);
+  watches.onReached(3);
+  expect([await queriesAfter(from(6)), await queriesAfter(from(7))]).toEqual([0, 1]);
+  // One query is in flight, and the next one serves all later watches.
+  expect(await queriesAfter(() => watches.onSwitch())).toBe(2);
+});
+
+test('later calls wait until a watch without a start revision has started or ended', async () => {
+  const { open, watches, frames } = setUp();
+  const states = [watches.barrier.isOpen];
+  const step = (action: () => unknown): void => {
+    action();
+    states.push(watches.barrier.isOpen);
+  };
+  step(() => open());
+  step(() => open({}));
+  step(() => watches.onStarted({ kind: 'watch-started', request: 2, fromRevision: 4 }));
+  step(() => open({ signal: AbortSignal.abort() }));
+  expect([states, frames(), watches.size]).toEqual([
+    [true, true, false, true, true],
+    ['from 1', 'from undefined'],
+    2,
+  ]);
+  await open({}).return();
+  expect(watches.barrier.isOpen).toBe(true);
+});
+
+test('a waiting reader holds the process, except in the background, and an ended watch leaves its signal', async () => {
+  const { open, connection, watches } = setUp();
+  const { signal } = new AbortController();
+  const readers = [open().next(), open({ signal }).take(), open({ isBackground: true }).next()];
+  expect(connection.holds).toBe(2);
+  watches.close();
+  await Promise.all(readers);
+  expect([connection.holds, getEventListeners(signal, 'abort')]).toEqual([0, []]);
+});
+
+test('each waiting reader gets one event, and an ended watch yields its buffer without subscribing again', async () => {
+  const { open, deliver, frames, watches } = setUp();
+  const watch = open();
+  const readers = [watch.next(), watch.next()];
+  deliver(0, 1);
+  deliver(
+    1,
+    4,
+    [2, 3, 4].map((revision) => eventOf(revision)),
+  );
+  watches.onEnded(1, 'DENIED', 'no');
+  readers.push(watch.next());
+  expect((await Promise.all(readers)).map(({ value }) => value)).toEqual([1, 2, 3]);
+  expect(await watch.take()).toEqual({ events: [4], revision: 4 });
+  await expect(watch.take()).rejects.toMatchObject({ code: 'DENIED' });
+  expect([frames(), watches.size]).toEqual([['from 1'], 0]);
+});
+
+test('a reader that leaves discards the buffer and the failure', async () => {
+  const { open, deliver, watches } = setUp();
+  const watch = open();
+  deliver(0, 1);
+  watches.onEnded(1, 'DENIED', 'no');
+  await watch[Symbol.asyncDispose]();
+  expect([await watch.next(), await watch.return()]).toEqual([DONE, DONE]);
 });
