@@ -2,8 +2,9 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Input } from '../../../src/core/replica/shared/input.ts';
 import type { ClientRequestsOptions } from '../../../src/node/clients/client-requests.ts';
-import { ClientWatches } from '../../../src/node/clients/client-watches.ts';
+import { ClientWatches, SHARED_BYTES_MIN } from '../../../src/node/clients/client-watches.ts';
 import type { WatchFrame } from '../../../src/wire/client-frames.ts';
+import type { Untyped } from '../../support/untyped.ts';
 import { HELLO, MemoryConnection, resultOf } from './memory-connection.ts';
 
 /** A connection that may have two watches. */
@@ -61,4 +62,33 @@ test('the watch of a slow client begins paused', async () => {
   connection.push(resultOf(100_000));
   connection.flush();
   expect(open(1)).toEqual(['watch', 'watch-pause']);
+});
+
+test.for([
+  [[1, 2, 3], SHARED_BYTES_MIN, ['a shared 1,2', 'b shared 3']],
+  [[1, 2, 3], SHARED_BYTES_MIN - 1, ['a 1,2', 'b 3', 'flush a', 'flush b']],
+  [[1, 2, 9], SHARED_BYTES_MIN, ['a 1,2', 'flush a']],
+  [[1], 0, ['a 1', 'a soon']],
+] as const)('for the watches %j, events of %i bytes are sent as %j', async ([ids, bytes, expected]) => {
+  const { watches } = await setUp();
+  const log: string[] = [];
+  const [a, b]: Untyped = ['a', 'b'].map((name) => ({
+    name,
+    account: name,
+    client: {},
+    watches: new Map(),
+    push: ({ requests }: Untyped) => log.push(`${name} ${requests}`),
+    sendEvents: ({ requests }: Untyped) => log.push(`${name} shared ${requests}`),
+    flushSoon: () => log.push(`${name} soon`),
+  }));
+  for (const [at, connection] of [a, a, b].entries())
+    watches.open(connection, { kind: 'watch', request: at + 1, machine: 'kv', key: 'a' } as WatchFrame);
+  a.account = 'a later caller';
+  const events =
+    bytes === 0 ? [] : [{ revision: 1, machine: 'kv', kind: 'put', key: '', value: new Uint8Array(bytes) }];
+  const touched = new Set<Untyped>();
+  watches.deliver({ kind: 'started', watch: 9, fromRevision: 1 }, touched);
+  watches.deliver({ kind: 'events', watches: ids, after: 0, revision: 1, events }, touched);
+  expect([...log, ...Array.from(touched, ({ name }) => `flush ${name}`)]).toEqual(expected);
+  expect(a.recipient).toBe('a');
 });

@@ -57,11 +57,14 @@ export class MemoryConnection {
   /** The error of each close that the connection has reported. */
   readonly errors: (StoreError | undefined)[] = [];
 
+  /** The handler, whose callbacks a test may replace. */
+  readonly handler: ClientConnectionHandler;
+
   constructor(changes: Partial<ClientLimits>) {
     const limits = { ...CLIENT_LIMITS, ...changes };
     const receivers = new Set<Receiver>();
     this.sendBudget = new SendBudget(receivers, limits);
-    const handler: ClientConnectionHandler = {
+    this.handler = {
       sendBudget: this.sendBudget,
       messages: new MessageMemory(),
       onHello: () => ({ kind: 'welcome', clusterId: 'c', nodeId: 1, members: [], leader: 1 }),
@@ -78,7 +81,7 @@ export class MemoryConnection {
     let webSocket!: WebSocket;
     SERVER.handleUpgrade(UPGRADE, this.socket, Buffer.alloc(0), (upgraded) => (webSocket = upgraded));
     const tcpSocket = this.socket as Duplex as Socket;
-    this.connection = new ClientConnection(webSocket, tcpSocket, CLIENT, handler, limits, NO_STAGES);
+    this.connection = new ClientConnection(webSocket, tcpSocket, CLIENT, this.handler, limits, NO_STAGES);
     this.closed = new Promise((resolve) => webSocket.once('close', resolve));
     receivers.add(this.connection);
   }

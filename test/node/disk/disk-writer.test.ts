@@ -300,3 +300,82 @@ test.for<readonly [string, Partial<Output>]>([
   await bench.disk.finish({ takeState: expect.unreachable, compactLog: expect.unreachable });
   expect([bench.trace, bench.inputs, bench.failures]).toEqual([[task], [], [error]]);
 });
+
+test('a log write that was performed synchronously is not repeated, and its duration is measured', () => {
+  const meter = new WaitMeter(10);
+  const wroteLog = vi.spyOn(meter, 'wroteLog');
+  const bench = new Bench({ meter });
+  const output = { ...EMPTY_OUTPUT, write: write(1) };
+  for (const isWritten of [false, true]) {
+    bench.atOnce = () => isWritten;
+    expect(bench.disk.writeLogSync(output)).toBe(isWritten);
+  }
+  bench.disk.execute(output, true);
+  expect([bench.trace, wroteLog.mock.calls.length]).toEqual([[], 1]);
+});
+
+test.for([
+  [undefined, ['sync', 'log 2']],
+  [new Error('input/output error'), ['sync']],
+] as const)(
+  'a node without new state whose last sync ends with %o performs %j before it stops',
+  async ([error, tasks]) => {
+    const bench = new Bench();
+    let isFinished = false;
+    void bench.disk
+      .finish({ takeState: () => undefined, compactLog: () => write(2) })
+      .then(() => (isFinished = true));
+    for (const task of tasks) {
+      await bench.begun(task);
+      expect(isFinished).toBe(false);
+      await bench.finish(task, error);
+    }
+    expect([bench.trace, isFinished]).toEqual([tasks, true]);
+  },
+);
+
+test('a log write waits for the last of two replaced states, and a sync reports that state', async () => {
+  const bench = new Bench();
+  for (const index of [8, 9]) bench.disk.execute({ ...EMPTY_OUTPUT, replaceState: { applied: at(index) } });
+  await bench.finish('replace 8');
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(1), syncState: true });
+  expect(bench.trace).toEqual(['replace 8', 'replace 9']);
+  for (const name of ['replace 9', 'sync', 'log 1']) await bench.finish(name);
+  bench.atOnce = () => true;
+  expect([bench.inputs, bench.disk.writeLogSync({ ...EMPTY_OUTPUT, write: write(2) })]).toEqual([
+    ['synced 9', 'written 1'],
+    true,
+  ]);
+});
+
+test('after two log writes have failed, a state write that has waited does not start', async () => {
+  const audit = Promise.withResolvers<void>();
+  const bench = new Bench({ beforeStateWrite: () => audit.promise });
+  bench.disk.execute({
+    ...EMPTY_OUTPUT,
+    write: write(1),
+    state: { changes: held(change('a')), applied: at(1) },
+  });
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(2) });
+  const settled = bench.disk.settle();
+  await bench.finish('log 1', new Error('first'));
+  await settled;
+  audit.resolve();
+  await bench.finish('log 2', new Error('second'));
+  expect([bench.trace, bench.failures]).toMatchObject([['log 1', 'log 2'], [{ message: 'first' }]]);
+});
+
+test('each write is timed, and a state write releases its changes', async () => {
+  const meter = new WaitMeter(10);
+  const steps = [
+    vi.spyOn(meter, 'logWriteBegan'),
+    vi.spyOn(meter, 'logWriteEnded'),
+    vi.fn<() => void>(),
+    vi.fn<() => void>(),
+  ] as const;
+  const bench = new Bench({ meter, onStateWritten: steps[2] });
+  const changes = Object.assign(held(change('a')), { close: steps[3] });
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(1), state: { changes, applied: at(1) } });
+  for (const name of ['log 1', 'state a 1']) await bench.finish(name);
+  expect(steps.map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1, 1]);
+});

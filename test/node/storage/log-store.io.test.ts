@@ -2,7 +2,8 @@
 
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Entry } from '../../../src/core/raft/entry.ts';
 import type { LogWrite } from '../../../src/core/raft/log-writer.ts';
 import { LogStore } from '../../../src/node/storage/log/log-store.ts';
@@ -18,7 +19,12 @@ test('writes of both threads are durable in order, with sizes on both sides of t
   const directory = temporaryDirectory();
   let frames = 0;
   const log = new LogStore({ directory, segmentBytes: 16 * SEGMENT_BYTES, onWritten: () => frames++ });
+  const posted = vi.spyOn(Worker.prototype, 'postMessage');
+  onTestFinished(() => posted.mockRestore());
+  log.setPreallocation('one');
   await log.open();
+  for (const spares of ['one', 'many'] as const) log.setPreallocation(spares);
+  expect(posted.mock.calls.map(([{ kind, spares }]) => spares ?? kind)).toEqual(['one', 'open', 'many']);
   const entries: Entry[] = [];
   const next = (bytes: number): LogWrite => {
     entries.push(command(entries.length + 1, 1, bytes));
