@@ -1,6 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Progress } from '../../../src/core/raft/progress.ts';
+import { reachedByFollowers } from '../../../src/core/raft/replication.ts';
+import type { Untyped } from '../../support/untyped.ts';
 
 /** Returns the progress of a follower that has everything up to index 10, with a window of 3 in-flight requests. */
 function replicating(): Progress {
@@ -145,5 +147,23 @@ test('matchIndex never decreases, and nextIndex always stays above it', async ()
       }
     }),
     { numRuns: 500 },
+  );
+});
+
+test.for<readonly [string, object, number]>([
+  ['has acknowledged entries', { matchIndex: 12 }, 12],
+  ['is at the base of the log', { matchIndex: 10 }, 10],
+  ['is behind the log', { matchIndex: 9 }, 20],
+  ['has only the first entry', { matchIndex: 1 }, 20],
+  ['has not responded', { matchIndex: 0 }, 15],
+  ['is probed at the base', { matchIndex: 0, nextIndex: 11 }, 10],
+  ['is probed behind the log', { matchIndex: 0, nextIndex: 10 }, 20],
+  ['gets a snapshot', { matchIndex: 12, kind: 'snapshot' }, 20],
+  ['is no member', { matchIndex: 12, id: 3 }, 20],
+])('a follower that %s holds back the entries 11 to 20 as far as it can use them', ([, fields, reached]) => {
+  const progress = { id: 2, kind: 'probe', nextIndex: 19, ...fields };
+  const state: Untyped = { log: { base: { index: 10 }, lastIndex: 20 }, membership: new Set([1, 2]) };
+  expect(reachedByFollowers(state, { followers: new Map([[progress.id, progress]]) } as Untyped, 3)).toBe(
+    reached,
   );
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ReadRounds } from '../../../src/core/raft/read-rounds.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 test('all waiting reads share one round, and get its index', () => {
   const reads = new ReadRounds();
@@ -40,4 +41,14 @@ test('after a loss of leadership all waiting reads are returned in order', () =>
   reads.open(5);
   reads.add(2);
   expect(reads.abort()).toEqual([1, 2]);
+});
+
+test.for([1, 2])('node %i of a cluster that node 1 leads accepts a limited number of reads', (id) => {
+  const raft = ScriptedCluster.withLeader(3, { pendingReadsMax: 2 }).raft(id);
+  const results = [1, 2, 3].map((read) => raft.readIndex(read, { lease: false }));
+  expect(results).toEqual([
+    { kind: 'accepted' },
+    { kind: 'accepted' },
+    { kind: 'refused', code: 'TOO_BUSY' },
+  ]);
 });

@@ -90,6 +90,11 @@ test('rows with unexpected fields are rejected, and add nothing to the list', ()
     [1, -2, 3, value],
     [1, 2, 3, 'text'],
     ['1', 2, 3, value],
+    [1, 2, -3, value],
+    [{}, 2, 3, value],
+    [value, 2, 3, value],
+    [1, value, 3, value],
+    [1, 2, value, value],
     { a: 1 },
     7,
   ];
@@ -97,4 +102,21 @@ test('rows with unexpected fields are rejected, and add nothing to the list', ()
   for (const row of rows) expect(list.addRow(key, allOf(msgpackCodec.encode(row)))).toBe(-1);
   expect(list.length).toBe(0);
   expect(msgpackCodec.decode(msgpackCodec.encode([list.end()]))).toEqual([[]]);
+});
+
+test('only ASCII keys of up to 255 bytes are copied, and a list may outgrow every planned buffer', () => {
+  const keys = ['\x7f', 'x'.repeat(31), 'x'.repeat(32), 'x'.repeat(255), 'x'.repeat(256), '\x80'];
+  const some = keys.map((key) => ({ key, value: new Uint8Array(1), created: 1, changed: 2, version: 3 }));
+  const row = allOf(msgpackCodec.encode([1, 2, 3, new Uint8Array(1)]));
+  const isCopied = (key: string): boolean =>
+    msgpackCodec.list(NAMES).addRow(allOf(Buffer.from(key, 'latin1')), row) !== -1;
+  expect(keys.map(isCopied)).toEqual([true, true, true, true, false, false]);
+  const all = [
+    ...some,
+    { ...some[0]!, value: new Uint8Array(200_000) },
+    ...Array.from({ length: 300 }, () => some[0]!),
+  ];
+  const list = msgpackCodec.list(NAMES);
+  for (const entry of all) add(list, entry);
+  expect(Buffer.compare(list.end().bytes, msgpackCodec.encode(all))).toBe(0);
 });

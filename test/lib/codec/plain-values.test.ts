@@ -3,8 +3,10 @@ import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { dropByteOrderMarks } from '../../../src/core/records/earlier/drop-byte-order-marks.ts';
+import { EncodedValue } from '../../../src/lib/base/codec.ts';
 import { Slab } from '../../../src/lib/base/slab.ts';
-import { checkMsgpack } from '../../../src/lib/codec/msgpack-check.ts';
+import { tryOr } from '../../../src/lib/base/try-or.ts';
+import { checkMsgpack, MSGPACK_DEPTH_MAX } from '../../../src/lib/codec/msgpack-check.ts';
 import { msgpackCodec, msgpackViewCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { PlainReader } from '../../../src/lib/codec/plain-reader.ts';
 import { writePlain } from '../../../src/lib/codec/plain-writer.ts';
@@ -67,7 +69,12 @@ test('the longest byte array with a two-byte length stays on the fast path', () 
 
 test("a value that crosses the end of the encoder's buffer is left to msgpackr", () => {
   const filler = Array.from({ length: 4 * 1024 - 13 }, () => new Uint8Array(1024));
-  for (const tail of [Array.from({ length: 1_000 }, () => 0.5), 'x'.repeat(9_000), new Uint8Array(9_000)])
+  for (const tail of [
+    Array.from({ length: 1_000 }, () => 0.5),
+    'x'.repeat(9_000),
+    new Uint8Array(9_000),
+    new EncodedValue(new Uint8Array(9_000), false),
+  ])
     expect(writePlain([filler, tail])?.length).toBeUndefined();
   expect(writePlain([filler, 'x'])).toHaveLength(packr.encode([filler, 'x']).length);
 });
@@ -182,4 +189,102 @@ test('one reader copies bytes and the other does not, and neither returns Buffer
 test('strings in the same cache slot are not confused', () => {
   const texts = ['abcb', 'aecb', 'abcb', 'axcb', 'a\u0000cb'];
   expect(texts.map((text) => viewing.read(packr.encode(text)))).toStrictEqual(texts);
+});
+
+/** Returns the value inside this many arrays or objects. */
+function nested(depth: number, wrap: (inner: unknown) => unknown): unknown {
+  return depth === 0 ? 1 : wrap(nested(depth - 1, wrap));
+}
+
+test.for([(inner: unknown) => [inner], (inner: unknown) => ({ inner })])(
+  'nesting has a limit in %s',
+  (wrap) => {
+    expect([16, 17].map((depth) => writePlain(nested(depth, wrap)) !== undefined)).toEqual([true, false]);
+    const deepest = nested(MSGPACK_DEPTH_MAX, wrap);
+    expect(viewing.read(packr.encode(deepest))).toEqual(deepest);
+    expect(() => viewing.read(packr.encode(wrap(deepest)))).toThrow('nested deeper');
+  },
+);
+
+test('values at the boundary between two encodings are encoded exactly as by msgpackr, and decoded', () => {
+  const values = [0, 15, 16, 31, 32, 255, 256, 0xffff, 0x1_0000].flatMap((length) => [
+    'x'.repeat(length),
+    new Uint8Array(length),
+    Array.from({ length }, () => 1),
+    ...['\x7f', '\x80', '\u07ff', '\u0800'].map((last) => last.padStart(length, 'x')),
+    `ä${'\x7f'.repeat(length)}`,
+  ]);
+  for (const value of [...values, -32, -33, -128, -129, -32_768, -32_769]) {
+    const encoded = packr.encode([value, 1]);
+    expect(encoded.equals(writePlain([value, 1]) ?? encoded)).toBe(true);
+    expect(packr.encode(copying.read(Buffer.from(encoded))).equals(encoded)).toBe(true);
+  }
+});
+
+const outcomeOf = (decode: () => unknown): unknown => tryOr(decode, 'refused');
+
+test('each type byte is decoded as by msgpackr, or refused, whatever follows it', () => {
+  const tails = [
+    [],
+    [0],
+    [1],
+    [0, 0],
+    [0, 1],
+    [1, 0x61],
+    [0, 1, 0x61],
+    [0, 0, 0, 1, 1],
+    [0x3f, 0xc0, 0, 0],
+    [0, 0, 0, 1, 0xa0, 1],
+  ];
+  const inputs = tails.flatMap((tail) =>
+    Array.from({ length: 0x20 }, (_, at) => Uint8Array.of(0xc0 + at, ...tail)),
+  );
+  const expected = inputs.map((bytes) =>
+    outcomeOf(() => {
+      checkMsgpack(bytes);
+      return packr.decode(bytes);
+    }),
+  );
+  expect(inputs.map((bytes) => outcomeOf(() => viewing.read(bytes)))).toEqual(expected);
+});
+
+const headOf = (encoded: Uint8Array): unknown =>
+  viewing.head({ bytes: Uint8Array.of(0x91, ...encoded), from: 1, to: 1 + encoded.length }, 3);
+
+test('the head of a value is the first items of an array, and undefined for anything else', () => {
+  for (const length of [0, 2, 3, 15, 16, 256]) {
+    const items = Array.from({ length }, (_, at) => at + 1);
+    expect(headOf(packr.encode(items))).toEqual(items.slice(0, 3));
+  }
+  const others = [[0x01], [0x8f], [0xa0], [0xde, 0, 0], [0x92, 1]];
+  expect(others.map((bytes) => headOf(Uint8Array.from(bytes)))).toEqual(others.map(() => undefined));
+});
+
+test.for([
+  [16_384, 0, 'the message'],
+  [16_383, 0, 'own memory'],
+  [30_000, 9_993, 'the message'],
+  [30_000, 9_994, 'own memory'],
+  [1_025, 20_000, 'own memory'],
+  [1_024, 20_000, 'a part'],
+  [64, 20_000, 'a part'],
+  [63, 20_000, 'a slab'],
+  [64, 16_317, 'a part'],
+  [64, 16_316, 'a slab'],
+] as const)('%i bytes that precede %i others are kept in %s', ([length, others, expected]) => {
+  const slab = new Slab();
+  const message = Uint8Array.from(packr.encode([new Uint8Array(length), 'x'.repeat(others)]));
+  const [{ buffer }] = new PlainReader(slab).read(message) as [Uint8Array];
+  const kinds = new Map([
+    [message.buffer, 'the message'],
+    [slab.take(0).buffer, 'a slab'],
+  ]);
+  expect(kinds.get(buffer) ?? (buffer.byteLength === length ? 'own memory' : 'a part')).toBe(expected);
+});
+
+test('the copies of one message are not taken for those of the next', () => {
+  for (const byte of [1, 2]) {
+    const value = [new Uint8Array(100).fill(byte), 'x'.repeat(20_000)];
+    expect(copying.read(packr.encode(value))).toEqual(value);
+  }
 });

@@ -1,10 +1,12 @@
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { StoreEvent } from '../../../../src/core/machine/framework/command.ts';
 import type { EventsRead, EventsWanted } from '../../../../src/core/machine/store/history/read-events.ts';
 import type { HistorySource } from '../../../../src/core/replica/reads/history-source.ts';
 import { WatchHub } from '../../../../src/core/replica/reads/watch-hub.ts';
+import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
 import { type Requester } from '../../../../src/core/replica/shared/input.ts';
+import type { Untyped } from '../../../support/untyped.ts';
 
 const limits = { watchesMax: 6, watchBytesPerTurnMax: 4 };
 
@@ -375,4 +377,97 @@ test('each of many watches gets the events of its own key', () => {
   const seen = new Map<number, number[]>();
   drainAll(hub, history, seen);
   expect([...seen]).toEqual(ids.map((id) => [id, [id]]));
+});
+
+/** Describes the next outputs, such as `1 DENIED` or `1 events`. */
+function outputs(hub: WatchHub, history: History | undefined): readonly string[] {
+  return hub
+    .deliver(history)
+    .map((output) =>
+      output.kind === 'events'
+        ? `${output.watches.join()} events`
+        : `${output.watch} ${'code' in output ? output.code : output.kind}`,
+    );
+}
+
+test('a watch that loses its permission or its state ends once, and gets no further event', () => {
+  const hub = new WatchHub(limits);
+  const history = new History();
+  for (const [watch, user] of ['ann', 'bob'].entries())
+    hub.open(
+      {
+        kind: 'watch',
+        watch,
+        selection: { machine: 'kv', key: 'a', prefix: false },
+        fromRevision: undefined,
+        by: { user },
+      } as Untyped,
+      history,
+    );
+  outputs(hub, history);
+  history.denied.add('ann');
+  history.permissionState = {};
+  history.put('a');
+  expect([outputs(hub, undefined), outputs(hub, history), hub.size]).toEqual([
+    [],
+    ['0 DENIED', '1 events'],
+    1,
+  ]);
+  hub.endAll();
+  history.put('a');
+  expect([outputs(hub, history), hub.size]).toEqual([['1 NOT_LEADER'], 0]);
+});
+
+test.for(['paused', 'closed'])(
+  'a watch that is %s during a read for it gets nothing from that read',
+  (change) => {
+    const hub = new WatchHub(limits);
+    const history = new History();
+    history.put('a', 'a');
+    for (const watch of [1, 2]) open(hub, history, 'a', { from: 1, watch });
+    const read = history.read.bind(history);
+    history.read = (wanted) => {
+      if (change === 'paused') hub.pause(1, true);
+      else hub.close(1);
+      return read(wanted);
+    };
+    const seen = new Map<number, number[]>();
+    drainAll(hub, history, seen);
+    expect([...seen]).toEqual([[2, [1, 2]]]);
+  },
+);
+
+test('the index of a replay is kept until no watch has lagged for 500 ticks', () => {
+  const hub = new WatchHub(limits);
+  const history = new History();
+  history.put('a');
+  const read = vi.spyOn(history, 'read');
+  const indexAfter = (ticks: number): unknown => {
+    for (let left = ticks; left > 0; left--) hub.tick();
+    open(hub, history, 'a', { from: 1 });
+    drain(hub, history);
+    hub.close(1);
+    return read.mock.lastCall![0].nextChanges;
+  };
+  const first = indexAfter(0);
+  expect([499, 499, 500].map((ticks) => indexAfter(ticks) === first)).toEqual([true, true, false]);
+});
+
+test('new events and replays are attributed to their watches', () => {
+  const log: string[] = [];
+  const hub = new WatchHub(limits, new Map(), {
+    ...NO_METER,
+    noteWatch: (watch, activity, work) => log.push(`${watch} ${activity} ${Math.floor(work)}`),
+    divide: () => log.push('divide'),
+  });
+  const history = new History();
+  open(hub, history, 'a', { watch: 1 });
+  open(hub, history, 'b', { watch: 2 });
+  drain(hub, history);
+  history.put('a', 'a');
+  drain(hub, history);
+  expect(log.splice(0)).toEqual(['divide', '1 watch 2', '2 watch 0', 'divide']);
+  open(hub, history, 'a', { watch: 3, from: 1 });
+  drain(hub, history);
+  expect(log).toContain('3 watch replay 3');
 });

@@ -26,11 +26,25 @@ test('a counter changes atomically, stays within its bounds, and keeps its TTL',
 
 test('add works only on integer values', () => {
   const store = new Store(builtInMachines()).upgrade();
-  for (const text of ['', 'x', '1.5', ' 1', '9'.repeat(17)]) {
+  for (const text of ['', 'x', '1.5', ' 1', '9'.repeat(17), '1'.padStart(18, '0')]) {
     store.run('kv', { kind: 'put', key: 'n', value: bytes(text) });
     expect(store.run('kv', { kind: 'add', key: 'n', by: 1 })).toEqual({
       kind: 'refused',
       reason: 'no-number',
     });
   }
+});
+
+test('a counter may reach its bounds, and only its first TTL counts', () => {
+  const store = new Store(builtInMachines()).upgrade();
+  const add = (by: number, fields: object): unknown =>
+    store.run('kv', { kind: 'add', key: 'n', by, ...fields });
+  const { MIN_SAFE_INTEGER: least } = Number;
+  expect([
+    add(1, { max: 1, endsAfterMs: 100 }),
+    add(-1, { min: 0, endsAfterMs: 900 }),
+    add(least, {}),
+    add(1, {}),
+  ]).toMatchObject([1, 0, least, least + 1].map((value) => ({ value, changed: true })));
+  expect(store.run('kv', { kind: 'touch', key: 'n' })).toMatchObject({ leftMs: 100 });
 });
