@@ -3,11 +3,15 @@
 import { getEventListeners } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Admission } from '../../../src/client/calls/admission.ts';
+import { BATCH_BYTES_MAX } from '../../../src/client/calls/batches.ts';
+import { servedCallers } from '../../../src/client/calls/served-caller.ts';
 import type { Subscriber } from '../../../src/client/watch.ts';
+import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { Backoff } from '../../../src/lib/process/retry.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
+import type { Untyped } from '../../support/untyped.ts';
 import { ManualCalls } from './manual-calls.ts';
 
 const WATCH = {} as Subscriber;
@@ -447,5 +451,82 @@ test.for([
       writesLeftMs?: number[];
     };
     expect({ timeLeftMs, writesLeftMs }).toEqual(expected);
+  },
+);
+
+test.for<readonly [string, (manual: ManualCalls, name: string) => void]>([
+  [
+    'puts with a TTL',
+    (manual, name) =>
+      manual.submit(name, 'session-command', 'kv', {
+        kind: 'put',
+        key: 'k'.repeat(96),
+        value: new Uint8Array(4_000),
+        ttlMs: 1,
+      }),
+  ],
+  [
+    'deletes',
+    (manual, name) =>
+      manual.submit(name, 'session-command', 'kv', { kind: 'delete', key: 'k'.repeat(4_096) }),
+  ],
+  ['gets', (manual) => manual.get('k'.repeat(2_048))],
+  [
+    'inserts',
+    (manual, name) =>
+      manual.submit(name, 'session-command', COLLECTIONS, {
+        kind: 'write',
+        mode: 'insert',
+        collection: 'c',
+        document: 'x'.repeat(1_365),
+      }),
+  ],
+])('a batch of %s ends when it has reached its limit in bytes', async ([, call]) => {
+  const manual = await ManualCalls.withSession({ inFlightMax: 100, queueMax: 100 }, 100);
+  for (let at = 0; at < 90; at++) call(manual, String(at));
+  await manual.turn();
+  // Each call counts as 4 KiB.
+  const first = BATCH_BYTES_MAX / 4_096;
+  const counts = manual.pending.map(({ body }: Untyped) => body.count ?? body.keys.length);
+  expect(counts).toEqual([first, 90 - first]);
+});
+
+test('queued writes that are not plain puts have a limit of their own in a batch, which names its middle caller', async () => {
+  const manual = await ManualCalls.withSession();
+  manual.calls.onLoad({ kind: 'load', inFlightMax: 64, batchMax: 2, largeBatchMax: 8 });
+  manual.link.writable = false;
+  for (const key of 'aBcDE')
+    servedCallers.run(key, () =>
+      key < 'a' ? manual.submit(key, 'session-command', 'kv', { kind: 'delete', key }) : manual.put(key),
+    );
+  manual.link.writable = true;
+  manual.calls.pump();
+  expect(manual.sent).toEqual(['put a, delete B, put c, delete D for c', 'delete E for E']);
+});
+
+test('the reply to a batch of gets skips an aborted one, and an omitted one is sent alone', async () => {
+  const manual = await ManualCalls.withSession({}, 4);
+  const abort = new AbortController();
+  manual.get('a', { signal: abort.signal });
+  for (const key of 'bcd') manual.get(key);
+  abort.abort();
+  manual.respond([null, [], null]);
+  expect(await manual.turn()).toEqual({ a: 'ABORTED not-applied', b: 'ok' });
+  expect([manual.sent, manual.calls.size]).toEqual([['gets a b c d', 'get c', 'get d'], 2]);
+});
+
+test.for(['put', 'groupPut'] as const)(
+  'an idle client sends a batch of %s before other I/O, and a busy one after it',
+  async (path) => {
+    const manual = await ManualCalls.withSession({}, 4);
+    const sendsAtOnce = async (): Promise<boolean> => {
+      for (const key of 'ab') manual[path](key);
+      await new Promise((resolve) => process.nextTick(resolve));
+      const isSent = manual.sent.length > 0;
+      await manual.turn();
+      expect(manual.sent.splice(0)).toEqual(['put a, put b']);
+      return isSent;
+    };
+    expect([await sendsAtOnce(), await sendsAtOnce()]).toEqual([true, false]);
   },
 );

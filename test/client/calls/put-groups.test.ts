@@ -147,3 +147,23 @@ test('a lone put is no batch, and the puts that a server makes for a caller keep
   await manual.turn();
   expect(manual.sent).toEqual(['put a', 'put b, put c for shop']);
 });
+
+test.for<readonly [string, unknown]>([
+  ['a refusal', [11, 1, 1, { kind: 'refused', code: 'DENIED', message: 'no' }]],
+  [
+    'as many outcomes as two puts have numbers',
+    [11, 1, 1, ...Array.from({ length: 3 }, () => ({ kind: 'refused', code: 'DENIED', message: 'no' }))],
+  ],
+  ['no list', 'result'],
+  ['the revision that the client has seen', [11, 1, 1, 12, 1, 1]],
+  ['an earlier revision', [10, 1, 1, 11, 1, 1]],
+])('a reply with %s gives grouped puts the outcomes of single calls', async ([, result]) => {
+  const outcomes = [];
+  for (const path of ['put', 'groupPut'] as const) {
+    const manual = await ManualCalls.withSession({}, 2);
+    for (const key of 'ab') manual[path](key);
+    manual.respond(result);
+    outcomes.push([await manual.turn(), manual.calls.size]);
+  }
+  expect(outcomes[1]).toEqual(outcomes[0]);
+});

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { frameBatches } from '../../../src/node/clients/frame-batches.ts';
+import { eventBytes, frameBatches } from '../../../src/node/clients/frame-batches.ts';
 import type { ServerFrame } from '../../../src/wire/frames.ts';
 
 const results = (count: number, bytes: number): readonly ServerFrame[] =>
@@ -27,4 +27,16 @@ test('a batch has at most the given number of frames, in order', () => {
 test('a batch has at most the given number of bytes, unless a single frame is larger', () => {
   expect(sizes(results(5, 400), 1_000, 64)).toEqual([2, 2, 1]);
   expect(sizes([...results(1, 1), ...results(1, 5_000), ...results(1, 1)], 1_000, 64)).toEqual([1, 1, 1]);
+});
+
+test('the size of events counts keys, texts and bytes at any depth, and 8 bytes for everything else', () => {
+  const values = [null, 1, 'abc', new Uint8Array(3), ['abc', 1], { list: [], text: 'abc' }];
+  const events = values.map((value) => ({ revision: 1, machine: 'kv', kind: 'put', key: 'a', value }));
+  expect(events.map((event) => eventBytes([event]) - 1)).toEqual([8, 8, 3, 3, 19, 19]);
+  const frames = [
+    { kind: 'pong' },
+    { kind: 'watch-events', requests: [1, 2], after: 0, revision: 1, events },
+  ] as const;
+  const bytes = 2 * 64 + 2 * 8 + eventBytes(events);
+  expect([sizes(frames, bytes, 9), sizes(frames, bytes - 1, 9)]).toEqual([[2], [1, 1]]);
 });
