@@ -221,3 +221,9 @@ test('a stop cancels the due turn, and runNow runs none that is not due', async 
   loop.stop();
   expect(await run()).toEqual([]);
 });
+
+test('a new loop waits for all ticks of a turn while connections have priority', async () => {
+  const { run, gate } = setUp();
+  gate.hasPriority = true;
+  expect(await run(TICK)).toEqual([]);
+});

@@ -279,12 +279,9 @@ test('if no new session can be opened, new commands fail, and a retry continues 
   const manual = await ManualCalls.withSession();
   for (const key of ['expired', 'retried']) manual.put(key);
   manual.refuse('SESSION_EXPIRED');
-  manual.link.writable = false;
   manual.refuse('NOT_LEADER');
   manual.refuse('DENIED');
   expect(await manual.turn()).toEqual({ expired: 'DENIED not-applied' });
-  manual.link.writable = true;
-  manual.calls.pump();
   await manual.respondToAll();
   expect(await manual.turn()).toMatchObject({ retried: 'ok' });
 });

@@ -196,7 +196,7 @@ test('the start of a watch is confirmed only if this connection has not reported
 });
 
 test('later calls wait until a watch without a start revision has started or ended', async () => {
-  const { open, watches, frames } = setUp();
+  const { open, watches, frames, deliver } = setUp();
   const states = [watches.barrier.isOpen];
   const step = (action: () => unknown): void => {
     action();
@@ -212,6 +212,9 @@ test('later calls wait until a watch without a start revision has started or end
     2,
   ]);
   await open({}).return();
+  // Events also say where a watch starts.
+  open({});
+  deliver(4, 5);
   expect(watches.barrier.isOpen).toBe(true);
 });
 

@@ -1,6 +1,8 @@
 /** Tests when followers learn that entries are committed, if the leader may delay the notice. */
 
 import { expect, test } from 'vitest';
+import { hasCommitNotice } from '../../../src/core/raft/replication.ts';
+import type { Untyped } from '../../support/untyped.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 const commits = (play: ScriptedCluster): readonly number[] =>
@@ -51,4 +53,13 @@ test('if commit notices are not delayed, followers learn of a commit immediately
   play.propose(1);
   expect(commits(play)).toEqual([2, 2, 2]);
   expect(play.raft(1).hasCommitNotice).toBe(false);
+});
+
+test('a removed follower is owed no notice until its removal is committed', () => {
+  const progress: Untyped = { isPaused: false, nextIndex: 1 };
+  const isOwed = (isConfigurationCommitted: boolean): boolean => {
+    const state: Untyped = { log: { lastIndex: 1 }, membership: new Set(), isConfigurationCommitted };
+    return hasCommitNotice(state, { followers: new Map([[2, progress]]) } as Untyped);
+  };
+  expect([isOwed(false), isOwed(true)]).toEqual([false, true]);
 });

@@ -226,3 +226,18 @@ test('an internal request gets its reply, and touches no connection', async () =
   expect([requests.size, reply({ kind: 'result', result: 1 }), requests.size]).toEqual([1, [], 0]);
   expect(await response).toMatchObject({ result: 1 });
 });
+
+test('a batch loads the node by its cost, which is less than that of its items', () => {
+  const { take, requests } = setUp();
+  const arrived = vi.spyOn(requests.load, 'arrived');
+  take({ kind: 'query', body: { kind: 'gets', keys: Array.from('abcdefghi') }, timeLeftMs: 9 });
+  take({
+    kind: 'command',
+    body: packBatch([put('a'), put('b'), { kind: 'delete', key: 'a' }, { kind: 'delete', key: 'b' }]),
+    timeLeftMs: 9,
+  });
+  expect(arrived.mock.calls.map(([, , size, cost]) => [size, cost])).toEqual([
+    [9, 2],
+    [4, 3],
+  ]);
+});

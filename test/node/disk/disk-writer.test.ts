@@ -98,10 +98,10 @@ test('log writes may overlap, and each one is reported when it is complete', asy
   bench.disk.execute({ ...EMPTY_OUTPUT, write: write(2) });
   await bench.begun('log 2');
   expect(bench.disk.logWrites).toBe(2);
+  void bench.disk.settle().then(() => bench.inputs.push('settled'));
   await bench.finish('log 1');
   await bench.finish('log 2');
-  expect(bench.inputs).toEqual(['written 1', 'written 2']);
-  await bench.disk.settle();
+  expect(bench.inputs).toEqual(['written 1', 'written 2', 'settled']);
 });
 
 test('a synchronous log write needs an idle disk', async () => {

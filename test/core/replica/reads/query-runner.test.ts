@@ -47,7 +47,7 @@ class ScriptedQueries {
   /** Number of queries that hold a view of the state. */
   open = 0;
   nowMs = 0;
-  readonly #tree = Object.defineProperty(new RecordTree(), 'readWork', { value: 0, writable: true });
+  readonly tree = Object.defineProperty(new RecordTree(), 'readWork', { value: 0, writable: true });
   readonly #root: Untyped;
 
   constructor({ isTimed = false } = {}) {
@@ -89,7 +89,7 @@ class ScriptedQueries {
       query: { caller: body.key, machine: body.machine ?? 'kv', body, by: 'internal' },
     }));
     const all: Untyped = [...this.runner.takeDeferred(), ...due];
-    return this.runner.runTurn(all, this.#root, this.#tree, 1, { monotonicMs: 0, wallMs: 0 });
+    return this.runner.runTurn(all, this.#root, this.tree, 1, { monotonicMs: 0, wallMs: 0 });
   }
 
   /** Runs turns until all queries are complete. */
@@ -104,7 +104,7 @@ class ScriptedQueries {
     if (steps !== undefined) return undefined;
     if (overruns?.[0] !== undefined) throw new Interruption(overruns.shift());
     this.nowMs++;
-    (this.#tree as Untyped).readWork += reads;
+    (this.tree as Untyped).readWork += reads;
     return { kind: 'answered', result: {}, bytes };
   }
 
@@ -221,6 +221,9 @@ test.for(['a snapshot', 'their time limit'])('open queries release their views a
 test('a turn serves one dry run, and a node without state serves neither those nor long queries', () => {
   const queries = new ScriptedQueries();
   expect(queries.turns(dryRun('a'), dryRun('b'), { key: 'c' }, dryRun('d'))).toEqual(['a, c', 'b', 'd']);
+  queries.tree.savepoint();
+  expect(queries.turn(dryRun('during a command'))).toBe('during a command TOO_BUSY');
+  queries.tree.rollback();
   queries.raft.isStateLost = true;
   expect(queries.turn(dryRun('e'), { key: 'long', steps: 1 })).toBe('e TOO_BUSY');
   queries.raft.isStateLost = false;

@@ -413,9 +413,13 @@ test('a watch that loses its permission or its state ends once, and gets no furt
     ['0 DENIED', '1 events'],
     1,
   ]);
+  hub.open(
+    { kind: 'watch', watch: 2, selection: { machine: 'kv' }, by: { user: 'ann' } } as Untyped,
+    history,
+  );
   hub.endAll();
   history.put('a');
-  expect([outputs(hub, history), hub.size]).toEqual([['1 NOT_LEADER'], 0]);
+  expect([outputs(hub, history), hub.size]).toEqual([['2 DENIED', '1 NOT_LEADER'], 0]);
 });
 
 test.for(['paused', 'closed'])(

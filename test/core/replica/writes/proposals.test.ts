@@ -4,8 +4,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { packBatch } from '../../../../src/core/machine/root/batch/batch-requests.ts';
 import { type Overrun, TimeLimit } from '../../../../src/core/machine/root/time-limit/time-limit.ts';
+import { ANONYMOUS } from '../../../../src/core/machine/store/auth/auth-requests.ts';
+import { Raft } from '../../../../src/core/raft/raft.ts';
+import { AppliedState } from '../../../../src/core/replica/apply/applied-state.ts';
 import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
 import { DryRuns } from '../../../../src/core/replica/writes/dry-runs.ts';
+import { PendingCommands } from '../../../../src/core/replica/writes/pending-commands.ts';
 import { InvariantError } from '../../../../src/lib/base/assert.ts';
 import { NO_STAGES } from '../../../../src/lib/metrics/stages.ts';
 import type { Untyped } from '../../../support/untyped.ts';
@@ -181,17 +185,19 @@ test.for(['store', 'disk'])(
   },
 );
 
-test('a command that cannot be encoded is refused alone', () => {
+const throwing = (error: Error): object => ({
+  get field(): never {
+    throw error;
+  },
+});
+
+test('a command that cannot be encoded is refused alone, unless an invariant has failed', () => {
   const { send } = start({ machines: [custom] });
-  const unencodable = {
-    get field(): never {
-      throw new Error('no plain data');
-    },
-  };
-  expect(send(['custom', unencodable], ['kv', put('a')])).toMatchObject([
+  expect(send(['custom', throwing(new Error('no plain data'))], ['kv', put('a')])).toMatchObject([
     { code: 'BAD_REQUEST' },
     { kind: 'result' },
   ]);
+  expect(() => send(['custom', throwing(new InvariantError('a claim'))])).toThrow('a claim');
 });
 
 test('a proposal is charged by its size, and its replication is timed until its commit', () => {
@@ -209,4 +215,42 @@ test('a proposal is charged by its size, and its replication is timed until its 
   cluster.tick(4);
   const count = (name: string): number => log.filter((each) => each === name).length;
   expect(count('replicate')).toBe(count('propose') + 1);
+});
+
+test('a leader that is short of disk space hands over once', () => {
+  const { cluster, leader } = start();
+  for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'disk-space', diskSpace: 'ample' });
+  const transfer = vi.spyOn(Raft.prototype, 'transferLeadership');
+  onTestFinished(() => transfer.mockRestore());
+  const follower = [...cluster.nodes.values()].find((node) => node !== leader)!;
+  const transfersAfter = (node: TestNode, diskSpace: 'low' | 'ample'): number => {
+    cluster.give(node, { kind: 'disk-space', diskSpace });
+    cluster.tick(3);
+    return transfer.mock.calls.length;
+  };
+  expect([
+    transfersAfter(follower, 'low'),
+    transfersAfter(follower, 'ample'),
+    transfersAfter(leader, 'low'),
+  ]).toEqual([0, 0, 1]);
+  expect(cluster.leader).not.toBe(leader);
+});
+
+test('a leader that has not applied its log queues only the commands that need no credentials', () => {
+  const { send } = start();
+  const knows = vi.spyOn(AppliedState.prototype, 'knowsPermissions', 'get').mockReturnValue(false);
+  onTestFinished(() => knows.mockRestore());
+  const users = ['internal', ...[ANONYMOUS, 'ann'].map((user) => ({ user, address: '' }))];
+  const replies = send(...users.map((by) => ['kv', put('a'), { by }] as const));
+  expect(replies.map(({ code }) => code)).toEqual([undefined, undefined, 'TOO_BUSY']);
+});
+
+test('a leader applies its small commands and batches without decoding them', () => {
+  const { cluster, leader, send } = start({ limits: { txnChunkBytes: Infinity }, machines: [custom] });
+  const proposed = vi.spyOn(PendingCommands.prototype, 'proposed');
+  onTestFinished(() => proposed.mockRestore());
+  cluster.cut.add(leader.replica.status().id);
+  const large = { kind: 'put', key: 'a', value: new Uint8Array(4_096) } as const;
+  send(['kv', put('a')], ['kv', large], ['kv', packBatch([large])], ['custom', 'arm']);
+  expect(proposed.mock.calls.map(([{ logged }]) => logged !== undefined)).toEqual([true, false, true, false]);
 });

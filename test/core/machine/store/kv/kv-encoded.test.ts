@@ -4,6 +4,7 @@ import type { QueryOutcome } from '../../../../../src/core/machine/root/execute-
 import { RecordTree } from '../../../../../src/core/records/record-tree.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import type { Untyped } from '../../../../support/untyped.ts';
 import { Store } from '../../store.ts';
 
 const keys = fc.constantFrom('a', 'ab', 'b', 'b\u00e4', 'c', 'd'.repeat(200));
@@ -40,6 +41,23 @@ const ranges = fc.record(
   { requiredKeys: ['kind', 'from'] },
 );
 
+/** Revision 2 has a key that is deleted later, and revision 4 has none. */
+const SOME_CHANGES: Untyped = [
+  ...['a', 'b'].map((key) => ({ kind: 'put', key, value: Uint8Array.of(1) })),
+  { kind: 'delete', key: 'a' },
+  ...['c', 'b'].map((key) => ({ kind: 'put', key, value: Uint8Array.of(2) })),
+];
+const SOME_RANGES: Untyped = [{}, { revision: 2 }, { revision: 4, from: 'b' }].flatMap((at) =>
+  [
+    {},
+    { reverse: true },
+    { keysOnly: true },
+    { countOnly: true },
+    { sortBy: 'modRevision' },
+    { modRevisionMin: 3 },
+  ].map((option) => ({ kind: 'range', from: '', ...at, ...option })),
+);
+
 test('a pre-encoded range result equals the ordinary result, despite concurrent changes', async () => {
   await fc.assert(
     fc.property(
@@ -68,7 +86,7 @@ test('a pre-encoded range result equals the ordinary result, despite concurrent 
         }
       },
     ),
-    { numRuns: 15 },
+    { numRuns: 15, examples: [[SOME_CHANGES, [], SOME_RANGES]] },
   );
 });
 

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
+import { readPurgeIndex } from '../../../../../src/core/machine/store/history/erasure-records.ts';
+import { MVCC } from '../../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { RANGE_BYTES_MAX } from '../../../../../src/core/machine/store/keys/kv-limits.ts';
 import { createKv } from '../../../../../src/core/machine/store/kv/kv.ts';
+import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
 import type { Untyped } from '../../../../support/untyped.ts';
 import { Store } from '../../store.ts';
 
@@ -51,3 +54,26 @@ test('a cluster of the first version stores whole events, which nodes of that re
   expect(stored).toContain('["put","a",{"value":{"0":7},"createRevision":1,"modRevision":2,"version":2}]');
   expect(stored).toContain('["delete","a",{"createRevision":1,"modRevision":3,"version":2}]');
 });
+
+test.for([
+  [-1, false],
+  [0, true],
+] as const)(
+  'a compaction %i revisions from a deletion of personal data requests a purge: %s',
+  ([offset, isPurged]) => {
+    const personal = { ...createKv(), lastPersonalDeletion: () => 3 };
+    const store = new Store(
+      builtInMachines().map((machine) => (machine.name === 'kv' ? personal : machine)),
+    ).upgrade();
+    for (const key of 'abcde') store.run('kv', { kind: 'put', key, value: new Uint8Array() });
+    const purgeAfter = (revision: number): number => {
+      store.run(MVCC, { kind: 'compact', revision });
+      return readPurgeIndex(store.tree.space(MVCC));
+    };
+    expect(purgeAfter(99)).toBe(0);
+    const index = purgeAfter(3 + offset);
+    expect(index).toBe(isPurged ? store.index : 0);
+    // The deletion is purged once, by the compaction that passes it.
+    expect(purgeAfter(5) === index).toBe(isPurged);
+  },
+);
