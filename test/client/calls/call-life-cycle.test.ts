@@ -98,7 +98,9 @@ test.for(['an abort', 'an oversize frame', 'a timeout'])('the slot that %s frees
   manual.put('a', { signal: abort.signal, timeoutMs: cause === 'a timeout' ? 1 : 60_000 });
   manual.put('b');
   const error = new StoreError('FRAME_TOO_LARGE', 'no');
-  manual.calls.onRefused({ kind: 'ping' }, error);
+  for (const frame of [{ kind: 'ping' }, { kind: 'member-list', request: 99 }] as const)
+    manual.calls.onRefused(frame, error);
+  await manual.turn();
   if (cause === 'an abort') abort.abort();
   else if (cause === 'a timeout') clock.advance(1);
   else manual.calls.onRefused(manual.pending[0]!, error);
@@ -510,6 +512,13 @@ test('the reply to a batch of gets skips an aborted one, and an omitted one is s
   manual.respond([null, [], null]);
   expect(await manual.turn()).toEqual({ a: 'ABORTED not-applied', b: 'ok' });
   expect([manual.sent, manual.calls.size]).toEqual([['gets a b c d', 'get c', 'get d'], 2]);
+});
+
+test('the gets that a reply omits free their slots', async () => {
+  const manual = await ManualCalls.withSession({ inFlightMax: 2 }, 2);
+  for (const key of 'ab') manual.get(key);
+  manual.respond('no list');
+  expect(manual.sent).toEqual(['gets a b', 'get a', 'get b']);
 });
 
 test.for(['put', 'groupPut'] as const)(

@@ -154,7 +154,12 @@ test('only a watch that starts beyond the next revision of the store fails', asy
 test('the size of events counts their keys, and the text and bytes at any depth', () => {
   const bytesOf = (value: unknown): number => new EventBatch([eventOf(1, value)]).bytes;
   const empty = bytesOf(null);
-  const values = [7, 'abc', new Uint8Array(3), { list: ['a', { bytes: new Uint8Array(2) }], none: null }];
+  const values = [
+    7,
+    'abc',
+    new Uint8Array(3),
+    { list: ['a', { bytes: new Uint8Array(2) }], none: null, absent: undefined },
+  ];
   expect(values.map((value) => bytesOf(value) - empty)).toEqual([0, 3, 3, 3]);
   expect(new EventBatch([eventOf(1), { ...eventOf(2), key: 'abc' }]).bytes).toBe(2 * empty + 2);
 });

@@ -16,7 +16,7 @@ const key = fc.oneof(fc.string({ maxLength: 40, size: 'max' }), fc.nat(), bytes)
 const value: fc.Arbitrary<unknown> = fc.oneof(
   { weight: 5, arbitrary: bytes },
   fc.record({ key, value: bytes }, PLAIN),
-  fc.constant(-1),
+  fc.constantFrom(-1, null, '', '\x7f', 'ä'),
 );
 const objects = fc.oneof(
   { weight: 4, arbitrary: fc.record({ key, value }, PLAIN) },

@@ -105,16 +105,20 @@ test.for([
   },
 );
 
-test('a client that does not read is closed once its output exceeds the limit', async () => {
-  const memory = await connected({ bufferedBytesMax: 150_000 }, HELLO);
-  const codesAfterReply = (): readonly unknown[] => {
-    memory.connection.push(resultOf(100_000));
-    memory.connection.flush();
-    return memory.codes();
-  };
-  expect(Array.from({ length: 4 }, codesAfterReply)).toEqual([[], [], ['TOO_BUSY'], ['TOO_BUSY']]);
-  expect(memory.connection.waiting).toBe(0);
-});
+test.for(['replies', 'events'])(
+  'a client that does not read is closed once its %s exceed the limit',
+  async (last) => {
+    const memory = await connected({ bufferedBytesMax: 150_000 }, HELLO);
+    const codesAfterReply = (_: unknown, at: number): readonly unknown[] => {
+      if (last === 'events' && at >= 2) memory.connection.sendEvents(EVENTS_FRAME, sharedEvents(memory, 1));
+      else memory.connection.push(resultOf(100_000));
+      memory.connection.flush();
+      return memory.codes();
+    };
+    expect(Array.from({ length: 4 }, codesAfterReply)).toEqual([[], [], ['TOO_BUSY'], ['TOO_BUSY']]);
+    expect(memory.connection.waiting).toBe(0);
+  },
+);
 
 test('requests are attributed to the caller that a server has named last', async () => {
   const memory = await connected({}, HELLO);

@@ -1,9 +1,10 @@
 /** The budgets, the time limit and the cost attribution of queries, whose work and size each test declares. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MACHINES } from '../../../../src/core/machine/root/versions/machines-requests.ts';
 import { RANGE_BYTES_MAX } from '../../../../src/core/machine/store/keys/kv-limits.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
+import { QueryPrefetcher } from '../../../../src/core/replica/reads/query-prefetcher.ts';
 import { QueryRunner } from '../../../../src/core/replica/reads/query-runner.ts';
 import type { Untyped } from '../../../support/untyped.ts';
 
@@ -241,6 +242,8 @@ test('each query is charged for its own work', () => {
   });
   queries.turn();
   expect(queries.log).toEqual(['get 5', 'batch 3', 'dry 2001', 'long 1', '6 ms', 'own 1 ms', 'long 7 ms']);
+  queries.turn({ key: 'alone' });
+  expect(queries.log.slice(-2)).toEqual(['alone 1', '1 ms']);
 });
 
 test.for([false, true])('custom queries share the budget of their turn (time limit: %s)', (isTimed) => {
@@ -285,4 +288,16 @@ test('consecutive slices share a run of the watchdog, unless it is late or their
     .slice(queries.log.indexOf('watchdog 10'))
     .map((line) => line.replace(/ \d+ ms/, ''));
   expect(runs).toEqual(['watchdog 10', 'a', 'b', 'watchdog 10', 'c', 'watchdog 1', 'probation']);
+});
+
+test('a query waits for its prefetch, and then for a snapshot if the state was lost meanwhile', () => {
+  const queries = new ScriptedQueries();
+  onTestFinished(() => void vi.restoreAllMocks());
+  const holds = vi.spyOn(QueryPrefetcher.prototype, 'holds').mockReturnValueOnce(true);
+  expect(queries.turn({ key: 'a' })).toBe('');
+  vi.spyOn(QueryPrefetcher.prototype, 'takeReady').mockReturnValueOnce([holds.mock.calls[0]![0]]);
+  queries.raft.isStateLost = true;
+  expect(queries.turn()).toBe('');
+  queries.raft.isStateLost = false;
+  expect(queries.turns()).toEqual(['a']);
 });

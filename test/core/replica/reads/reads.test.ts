@@ -1,7 +1,8 @@
 /** When a query may run, with read indexes that each test grants or refuses. */
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createKv } from '../../../../src/core/machine/store/kv/kv.ts';
+import { QueryRunner } from '../../../../src/core/replica/reads/query-runner.ts';
 import { Reads } from '../../../../src/core/replica/reads/reads.ts';
 import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
 import type { Untyped } from '../../../support/untyped.ts';
@@ -55,16 +56,19 @@ function setUp() {
 const codesOf = (replies: readonly Untyped[]): readonly string[] => replies.map(({ code }) => code);
 
 test("a turn's queries share one read index of each kind, and only those of clients may move to another node", () => {
-  const { reads, requests, take } = setUp();
+  const { reads, requests, take, confirmAll, serve } = setUp();
   take('a', 'lease', { by: 'internal' });
   take('b', 'linearizable', { by: 'internal' });
-  for (const caller of 'cd') take(caller, 'linearizable');
+  take('c', 'lease');
+  take('d', 'linearizable');
   for (let turns = 0; turns < 2; turns++) expect(reads.requestReadIndexes(0)).toEqual([]);
   expect(requests.map(({ options }) => options)).toEqual([
     { lease: true, isMovable: true },
     { lease: false, isMovable: true },
     { lease: false },
   ]);
+  confirmAll(1);
+  expect(serve(1)).toEqual(['a 0', 'c 0', 'd 0', 'b 0']);
 });
 
 test.for(['linearizable', 'stale'])('a %s query counts as waiting until it is served', (consistency) => {
@@ -148,3 +152,15 @@ test('a stale query waits for a snapshot to be stored, and needs a read index if
   reads.requestReadIndexes(0);
   expect(requests).toHaveLength(1);
 });
+
+test.for(['isStateLost', 'isSnapshotUnstored'])(
+  'with %s, a long query asks for no further turn',
+  (reason) => {
+    const { raft, reads } = setUp();
+    const hasMore = vi.spyOn(QueryRunner.prototype, 'hasMore', 'get').mockReturnValue(true);
+    onTestFinished(() => hasMore.mockRestore());
+    expect(reads.hasMore).toBe(true);
+    raft[reason] = true;
+    expect(reads.hasMore).toBe(false);
+  },
+);

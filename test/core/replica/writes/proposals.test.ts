@@ -7,7 +7,9 @@ import { type Overrun, TimeLimit } from '../../../../src/core/machine/root/time-
 import { ANONYMOUS } from '../../../../src/core/machine/store/auth/auth-requests.ts';
 import { Raft } from '../../../../src/core/raft/raft.ts';
 import { AppliedState } from '../../../../src/core/replica/apply/applied-state.ts';
+import { SpaceReclaimer } from '../../../../src/core/replica/maintenance/space-reclaimer.ts';
 import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
+import { AdmissionPrefetcher } from '../../../../src/core/replica/writes/admission-prefetcher.ts';
 import { DryRuns } from '../../../../src/core/replica/writes/dry-runs.ts';
 import { PendingCommands } from '../../../../src/core/replica/writes/pending-commands.ts';
 import { InvariantError } from '../../../../src/lib/base/assert.ts';
@@ -253,4 +255,19 @@ test('a leader applies its small commands and batches without decoding them', ()
   const large = { kind: 'put', key: 'a', value: new Uint8Array(4_096) } as const;
   send(['kv', put('a')], ['kv', large], ['kv', packBatch([large])], ['custom', 'arm']);
   expect(proposed.mock.calls.map(([{ logged }]) => logged !== undefined)).toEqual([true, false, true, false]);
+});
+
+test('a command is refused for now while the values that its checks need are on disk', () => {
+  const { send } = start();
+  const isReady = vi.spyOn(AdmissionPrefetcher.prototype, 'isReady').mockReturnValueOnce(false);
+  onTestFinished(() => isReady.mockRestore());
+  expect(send(['kv', put('a')], ['kv', put('a')])).toMatchObject([{ code: 'TOO_BUSY' }, { kind: 'result' }]);
+});
+
+test('a store that is full of values on disk names that limit', () => {
+  const { send } = start();
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (const method of ['isFull', 'isFullOfValues'] as const)
+    vi.spyOn(SpaceReclaimer.prototype, method).mockReturnValue(true);
+  expect(send(['kv', put('a')])[0].message).toMatch(/diskValueBytesMax, .* bytes$/);
 });

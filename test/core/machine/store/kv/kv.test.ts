@@ -328,3 +328,24 @@ test("a read of events counts each put's value towards its limit, although the h
   for (const key of 'abc') store.run('kv', { kind: 'put', key, value: new Uint8Array(10_000) });
   expect(eventsFrom(store.tree, from, 15_000).length).toBeLessThan(3);
 });
+
+test('a put that expects a value succeeds only for exactly that value', () => {
+  const store = new Store([createKv()]);
+  const swap = (expected: string): unknown =>
+    store.run<KvResult>('kv', {
+      kind: 'put',
+      key: 'a',
+      value: bytes('new'),
+      expect: { value: bytes(expected) },
+    }).kind;
+  store.run('kv', { kind: 'put', key: 'a', value: bytes('old') });
+  expect(['new', 'old', 'old'].map(swap)).toEqual(['condition-failed', 'put', 'condition-failed']);
+});
+
+test('the audit log names the key of a command that has one', () => {
+  const kv = createKv();
+  expect([
+    kv.keyOf?.({ kind: 'delete', key: 'a' }),
+    kv.keyOf?.({ kind: 'delete-prefix', prefix: 'a' }),
+  ]).toEqual(['a', undefined]);
+});
