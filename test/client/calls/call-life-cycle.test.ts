@@ -428,6 +428,8 @@ test('after a switch, nothing is batched until the new node offers it', async ()
   };
   const single = ['put a', 'put b', 'delete c', 'delete d', 'get e', 'get f'];
   manual.switchTo('leader');
+  manual.submit('x', 'session-command', 'kv', { kind: 'delete', key: 'x' });
+  expect(manual.sent.splice(0)).toEqual(['delete x']);
   expect(await sendAll()).toEqual(single);
   manual.calls.onLoad({ kind: 'load', inFlightMax: 64 });
   expect(await sendAll()).toEqual(single);

@@ -7,6 +7,7 @@ import { ApplyThrottle } from '../../../src/core/replica/apply/apply-throttle.ts
 import { Audits } from '../../../src/core/replica/audits/audits.ts';
 import { ClusterMaintenance } from '../../../src/core/replica/maintenance/cluster-maintenance.ts';
 import { DiskReclaimer } from '../../../src/core/replica/maintenance/disk-reclaimer.ts';
+import { Versions } from '../../../src/core/replica/maintenance/versions.ts';
 import { LogCompactor } from '../../../src/core/replica/persistence/log-compactor.ts';
 import { Purger } from '../../../src/core/replica/persistence/purger.ts';
 import { Reads } from '../../../src/core/replica/reads/reads.ts';
@@ -88,4 +89,13 @@ test('watches get no event from a snapshot that is not stored yet', () => {
   spyOn(Raft, 'isSnapshotUnstored', 'get').mockReturnValue(true);
   replica.turn([], NOW);
   expect(deliver.mock.calls).toEqual([[expect.anything()], [undefined]]);
+});
+
+test("a leader does not serve while the cluster's version is below its minimum", () => {
+  const { replica } = new TestNode(1);
+  spyOn(Leadership, 'isServing', 'get').mockReturnValue(true);
+  const isBelowMinimum = spyOn(Versions, 'isBelowMinimum', 'get').mockReturnValue(false);
+  expect(replica.status().serving).toBe(true);
+  isBelowMinimum.mockReturnValue(true);
+  expect(replica.status().serving).toBe(false);
 });

@@ -275,7 +275,9 @@ test('shared events follow the pushed frames, and count once against the budget 
   const total = (): number => count.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0) - connection.waiting;
   const events = sharedEvents(memory, 70_000);
   connection.push({ kind: 'pong' });
-  for (let times = 0; times < 2; times++) connection.sendEvents(EVENTS_FRAME, events);
+  connection.sendEvents(EVENTS_FRAME, events);
+  expect(total()).toBe(events.encoded.bytes.length);
+  connection.sendEvents(EVENTS_FRAME, events);
   connection.checkInvariants();
   expect([total(), connection.slow, connection.flush(), socket.writableCorked]).toEqual([
     events.encoded.bytes.length,

@@ -9,6 +9,7 @@ import { Raft } from '../../../../src/core/raft/raft.ts';
 import { AppliedState } from '../../../../src/core/replica/apply/applied-state.ts';
 import { SpaceReclaimer } from '../../../../src/core/replica/maintenance/space-reclaimer.ts';
 import { NO_METER } from '../../../../src/core/replica/shared/cost-meter.ts';
+import { Leadership } from '../../../../src/core/replica/shared/leadership.ts';
 import { AdmissionPrefetcher } from '../../../../src/core/replica/writes/admission-prefetcher.ts';
 import { DryRuns } from '../../../../src/core/replica/writes/dry-runs.ts';
 import { PendingCommands } from '../../../../src/core/replica/writes/pending-commands.ts';
@@ -91,6 +92,8 @@ test('a command that overruns in its dry run is refused, and does not enter the 
 
 test('a leader that cannot apply an entry refuses commands until that entry is skipped', () => {
   const { cluster, leader, send } = startTimed();
+  const precautions = [vi.spyOn(DryRuns.prototype, 'overran'), vi.spyOn(Leadership.prototype, 'holdClock')];
+  onTestFinished(() => void vi.restoreAllMocks());
   const index = leader.replica.status().lastIndex + 2;
   send(['custom', 'arm'], ['custom', 'hang']);
   cluster.tick(4);
@@ -98,6 +101,7 @@ test('a leader that cannot apply an entry refuses commands until that entry is s
     { code: 'TOO_BUSY', message: expect.stringContaining(`skip ${index}`) },
   ]);
   expect(leader.replica.takeState()?.applied.index ?? 0).toBeLessThan(index);
+  for (const precaution of precautions) expect(precaution).toHaveBeenCalled();
 });
 
 test('the members agree to skip an entry that none can apply', () => {
