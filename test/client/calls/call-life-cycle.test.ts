@@ -4,6 +4,7 @@ import { getEventListeners } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Admission } from '../../../src/client/calls/admission.ts';
 import { BATCH_BYTES_MAX } from '../../../src/client/calls/batches.ts';
+import { CallQueues } from '../../../src/client/calls/call-queues.ts';
 import { servedCallers } from '../../../src/client/calls/served-caller.ts';
 import type { Subscriber } from '../../../src/client/watch.ts';
 import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
@@ -496,13 +497,13 @@ test('queued writes that are not plain puts have a limit of their own in a batch
   const manual = await ManualCalls.withSession();
   manual.calls.onLoad({ kind: 'load', inFlightMax: 64, batchMax: 2, largeBatchMax: 8 });
   manual.link.writable = false;
-  for (const key of 'aBcDE')
+  for (const key of 'aBcDeF')
     servedCallers.run(key, () =>
       key < 'a' ? manual.submit(key, 'session-command', 'kv', { kind: 'delete', key }) : manual.put(key),
     );
   manual.link.writable = true;
   manual.calls.pump();
-  expect(manual.sent).toEqual(['put a, delete B, put c, delete D for c', 'delete E for E']);
+  expect(manual.sent).toEqual(['put a, delete B, put c, delete D, put e for c', 'delete F for F']);
 });
 
 test('the reply to a batch of gets skips an aborted one, and an omitted one is sent alone', async () => {
@@ -538,3 +539,41 @@ test.for(['put', 'groupPut'] as const)(
     expect([await sendsAtOnce(), await sendsAtOnce()]).toEqual([true, false]);
   },
 );
+
+test('a call that waits at the barrier opens a connection', () => {
+  const manual = new ManualCalls();
+  manual.switchTo('none');
+  manual.barrier.addWatch(WATCH);
+  manual.put('a');
+  expect(manual.links.opened).toBe(1);
+});
+
+test('a resent batch gives a write that has left it no time, however little the others have', async () => {
+  using _ = StoppedClock.ofClients();
+  const manual = await ManualCalls.withSession({ timeoutMs: 5 }, 2);
+  const abort = new AbortController();
+  manual.put('a', { signal: abort.signal });
+  manual.put('b');
+  abort.abort();
+  manual.switchTo('leader');
+  expect(manual.pending).toMatchObject([{ timeLeftMs: 5, writesLeftMs: [0, 5] }]);
+});
+
+test('aborted calls are released once they are most of the queue, and expired ones at once', async () => {
+  using clock = StoppedClock.ofClients();
+  const manual = new ManualCalls();
+  const dropCompleted = vi.spyOn(CallQueues.prototype, 'dropCompleted');
+  onTestFinished(() => dropCompleted.mockRestore());
+  manual.switchTo('none');
+  const aborts = Array.from({ length: 3 }, () => new AbortController());
+  for (const { signal } of aborts) manual.get('aborted', { signal });
+  manual.get('expired', { timeoutMs: 1 });
+  const drops = aborts.map((abort) => {
+    abort.abort();
+    return dropCompleted.mock.calls.length;
+  });
+  expect(drops).toEqual([0, 0, 1]);
+  clock.advance(1);
+  await until('the timeout', () => manual.outcomes.has('expired'));
+  expect(dropCompleted.mock.calls.length).toBeGreaterThan(1);
+});

@@ -65,3 +65,11 @@ test.for([
     expect(sent).toHaveLength(count);
   },
 );
+
+test.for([
+  [{}, true],
+  [{ inParts: true }, undefined],
+] as const)('deleteRange with %j asks for an atomic deletion: %s', async ([options, whole]) => {
+  const { kv, sent } = scripted(part(2, false));
+  expect([await kv.deleteRange({ prefix: 'a' }, options), sent[0].whole]).toEqual([{ deleted: 2 }, whole]);
+});

@@ -63,3 +63,12 @@ test('a removed follower is owed no notice until its removal is committed', () =
   };
   expect([isOwed(false), isOwed(true)]).toEqual([false, true]);
 });
+
+test('an idle leader sends heartbeats every heartbeatTicks, and not in between', () => {
+  const { cluster, leader } = ScriptedCluster.withLeader(3, { heartbeatTicks: 3 });
+  const heartbeats = Array.from({ length: 6 }, () => {
+    leader.tick();
+    return cluster.turn(cluster.member(1)).send.filter(({ kind }) => kind === 'heartbeat-request').length;
+  });
+  expect(heartbeats).toEqual([0, 0, 2, 0, 0, 2]);
+});

@@ -62,7 +62,7 @@ test.for(['its hello', 'a short wait'])(
   async (cause) => {
     const memory = await connected({});
     memory.connection.refuse('DENIED', 'no');
-    expect(memory.codes()).toEqual([]);
+    expect([memory.codes(), vi.getTimerCount()]).toEqual([[], 1]);
     if (cause === 'its hello') memory.receive(HELLO);
     else vi.advanceTimersByTime(CLIENT_LIMITS.helloMs - 1);
     await setImmediate();

@@ -379,3 +379,16 @@ test('each write is timed, and a state write releases its changes', async () => 
   for (const name of ['log 1', 'state a 1']) await bench.finish(name);
   expect(steps.map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1, 1]);
 });
+
+test.for<readonly [string, number, Partial<Output>]>([
+  ['replace 1', 0, { replaceState: { applied: at(1) } }],
+  ['state a 1', 10, { state: { changes: held(change('a')), applied: at(1) } }],
+  ['sync', 10, { syncState: true }],
+])('after a tick, the task "%s" has waited for %i ms', async ([task, waitMs, output]) => {
+  const meter = new WaitMeter(10);
+  const bench = new Bench({ meter });
+  bench.disk.execute({ ...EMPTY_OUTPUT, ...output });
+  await bench.begun(task);
+  meter.tick(0, 0);
+  expect(meter.stateWaitMs).toBe(waitMs);
+});

@@ -51,7 +51,7 @@ test('a batch whose fields have other types, or disagree, is malformed', () => {
     { bytes: [...batch.bytes] },
     { others: 'a' },
     { others: [DELETE, DELETE] },
-    { bytes: Uint8Array.of(...batch.bytes.with(-1, 1), 0) },
+    { bytes: Uint8Array.of(...batch.bytes.subarray(0, -1), 1, 0) },
     { count: 0, bytes: new Uint8Array(), others: [] },
   ];
   expect([{}, ...changes].map((change) => isValid({ ...batch, ...change }))).toEqual([

@@ -6,6 +6,7 @@ import type {
   KvAdd,
   KvQueryResult,
   KvCommand,
+  KvDeleteEvent,
   KvEntry,
   KvExpectation,
   KvQueryRequest,
@@ -16,6 +17,7 @@ import type {
 import { createKv } from '../../../../../src/core/machine/store/kv/kv.ts';
 import { GATEWAY_SECRETS } from '../../../../../src/lib/base/gateway-store-keys.ts';
 import { msgpackCodec } from '../../../../../src/lib/codec/msgpack-codec.ts';
+import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
 import { eventsFrom } from '../../../../support/events-from.ts';
 import { all, Store } from '../../store.ts';
 
@@ -348,4 +350,15 @@ test('the audit log names the key of a command that has one', () => {
     kv.keyOf?.({ kind: 'delete', key: 'a' }),
     kv.keyOf?.({ kind: 'delete-prefix', prefix: 'a' }),
   ]).toEqual(['a', undefined]);
+});
+
+test('the event of a deletion says whether the key has expired', () => {
+  const store = new Store(builtInMachines()).upgrade();
+  for (const key of 'ab') store.run('kv', { kind: 'put', key, value: bytes(''), ttlMs: 1 });
+  const from = store.revision + 1;
+  store.run('kv', { kind: 'delete', key: 'a' });
+  store.timeMs++;
+  store.tick();
+  const events = eventsFrom(store.tree, from, Infinity);
+  expect(events.map(({ value }) => (value as KvDeleteEvent).expired)).toEqual([undefined, true]);
 });
