@@ -577,3 +577,29 @@ test('aborted calls are released once they are most of the queue, and expired on
   await until('the timeout', () => manual.outcomes.has('expired'));
   expect(dropCompleted.mock.calls.length).toBeGreaterThan(1);
 });
+
+test('each new command keeps the session in use, but a query does not', async () => {
+  using clock = StoppedClock.ofClients();
+  const manual = await ManualCalls.withSession();
+  for (const call of ['put', 'put', 'get', 'put'] as const) {
+    clock.advance(20_000);
+    manual[call]('a');
+    await manual.respondToAll();
+  }
+  expect(manual.sent).toEqual(['put a', 'put a', 'get a', 'open', 'put a']);
+});
+
+test('a batch takes the position of its first write, by which load shedding searches the queue', async () => {
+  using clock = StoppedClock.ofClients();
+  const manual = await ManualCalls.withSession({}, 2);
+  const onSent = vi.spyOn(Admission.prototype, 'onSent');
+  onTestFinished(() => onSent.mockRestore());
+  clock.advance(1);
+  for (const key of 'ab') manual.put(key);
+  const [batch, first] = onSent.mock.calls.map(([{ order, backlog, afterSentMs }]) => [
+    order,
+    backlog,
+    afterSentMs,
+  ]);
+  expect([onSent.mock.calls[0]![0].size, batch]).toEqual([2, first]);
+});

@@ -303,3 +303,15 @@ test("a connection caches the accounts of a server's last 64 callers", async () 
   const first = await accountAfter(0);
   expect([(await accountAfter(62)) === first, (await accountAfter(63)) === first]).toEqual([true, false]);
 });
+
+test('the send budget learns of each change of the queued bytes, however small', async () => {
+  const { connection, sendBudget } = await connected({}, HELLO);
+  const count = vi.spyOn(sendBudget, 'count');
+  const buffered = vi.spyOn(WebSocket.prototype, 'bufferedAmount', 'get');
+  onTestFinished(() => buffered.mockRestore());
+  for (const bytes of [1, 1, 0]) {
+    buffered.mockReturnValue(bytes);
+    connection.keepAlive();
+  }
+  expect(count.mock.calls).toEqual([[1], [-1]]);
+});

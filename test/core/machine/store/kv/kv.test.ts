@@ -362,3 +362,14 @@ test('the event of a deletion says whether the key has expired', () => {
   const events = eventsFrom(store.tree, from, Infinity);
   expect(events.map(({ value }) => (value as KvDeleteEvent).expired)).toEqual([undefined, true]);
 });
+
+test('a deletion of a range weighs as much as its keys', () => {
+  const store = new Store([createKv()]);
+  for (const key of 'abc') store.run('kv', { kind: 'put', key, value: bytes('') });
+  const deletions: readonly KvCommand[] = [
+    { kind: 'delete', key: 'a' },
+    { kind: 'delete-range', from: 'b' },
+    { kind: 'delete-prefix', prefix: '' },
+  ];
+  expect(deletions.map((command) => createKv().itemCount?.(store.tree, command))).toEqual([1, 2, 3]);
+});
