@@ -71,7 +71,8 @@ export class EntryWriter implements EntryList {
     const third = second + numberBytes(bytes[second]);
     const value = third + numberBytes(bytes[third]);
     const content = contentAt(bytes, value);
-    if (third === second || second === first || value === third || content === REFUSED) return REFUSED;
+    // A field that is no number has the length 0, and then so have the later ones.
+    if (value === third || content === REFUSED) return REFUSED;
     const keyLength = lengthOf(key);
     if (keyLength > TEXT_LENGTH_MAX || !isAscii(key)) return REFUSED;
     this.#begin(keyLength + to - from);
