@@ -12,7 +12,7 @@ import { ERROR_FACTS, type ErrorCode, type StoreError } from '../../../src/lib/b
 import type { ClientFrame } from '../../../src/wire/frames.ts';
 import type { Untyped } from '../../support/untyped.ts';
 
-export type Request = ClientFrame & { readonly request: number };
+type Request = ClientFrame & { readonly request: number };
 
 const SETTINGS = { timeoutMs: 60_000, inFlightMax: 64, queueMax: 64, backoffMinMs: 1, backoffMaxMs: 1 };
 const asReply = (reply: Reply): Reply => reply;
