@@ -133,12 +133,13 @@ async function protectPrefix(
   const changed = [...snapshot.entries].flatMap(([key, entry]) =>
     isSecretFor(rule, key, entry.value) ? [] : entry,
   );
+  const removed = former?.recipients.filter((each) => !rule.recipients.includes(each)) ?? [];
   const look = () => ({
     question: `Encrypt ${plural(plain.length, 'value')}? ${WARNING}`,
-    gone: changed.map(
-      ({ keyBytes, value }) =>
-        `the ${isEncrypted(value) ? 'ciphertext' : 'plaintext'} of ${toWord(keyBytes)}`,
-    ),
+    gone: [
+      ...removed.map((recipient) => `remove the reader ${recipient}`),
+      ...changed.map(({ keyBytes }) => `encrypt ${toWord(keyBytes)}`),
+    ],
     changes: changed.map(({ keyBytes }) => ({ key: toJsonBytes(keyBytes), action: 'encrypt' })),
   });
   const asks = plain.length > 0 || flags.dryRun === true;
@@ -150,7 +151,7 @@ async function protectPrefix(
     note(
       `The history still has the plaintext. Remove it with \`npx kvorum erase\`; if the prefix is kept, first run \`npx kvorum history keep --prefix KEPT --revisions 0\`. Old backups keep it.`,
     );
-  if (encrypted > 0 && former?.recipients.some((each) => !rule.recipients.includes(each)) === true)
+  if (encrypted > 0 && removed.length > 0)
     note(
       'A removed reader can still open the earlier values in the history and in backups: change the secrets themselves.',
     );

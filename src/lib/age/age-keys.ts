@@ -13,7 +13,7 @@ export interface KeyText {
 
 const PRIVATE_KEY: RegExp = /AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----/i;
 const KEYGEN_ADVICE =
-  '`age-keygen -o FILE` creates a private key, and `age-keygen -y FILE` prints its public key.';
+  'Give the key itself, and check it for a typo. `npx kvorum secret keygen FILE` creates a private key, and prints its public key.';
 
 /**
  * Reads and validates the private keys of a file.
@@ -46,10 +46,7 @@ export async function checkRecipient({ text, origin }: KeyText): Promise<void> {
 
 async function checkIdentity({ text, origin }: KeyText): Promise<void> {
   if (text.startsWith('age1'))
-    throw invalid(
-      `${origin} is a public key`,
-      'Name the file with the private key, which `age-keygen` wrote.',
-    );
+    throw invalid(`${origin} is a public key`, 'Name the file with the private key.');
   const { Decrypter } = await import('age-encryption');
   try {
     new Decrypter().addIdentity(text);

@@ -164,6 +164,9 @@ test('the dry run of a change of readers lists the secrets that it would encrypt
     JSON.parse((await reader(`secret protect c/s/ ${recipients} --dry-run --json`)).stdout).changes;
   expect(await changesFor(other)).toEqual([{ key: 'c/s/PIN', action: 'encrypt' }]);
   expect(await changesFor(recipient)).toEqual([]);
+  expect((await reader(`secret protect c/s/ ${other} --dry-run`)).stdout).toBe(
+    `remove the reader ${recipient}\nencrypt c/s/PIN\n`,
+  );
 });
 
 test('a backup from before a change of readers restores keys, and its secrets for the current readers', async () => {

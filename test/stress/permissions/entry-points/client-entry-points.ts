@@ -236,7 +236,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'secrets.protectKeys': ({ secrets }) =>
     secrets.protectKeys(
       { prefix: 'x', id: '0'.repeat(32), recipients: [RECIPIENT] },
-      { entries: new Map(), revision: 1 },
+      { keys: { prefix: 'x' }, entries: new Map(), revision: 1 },
       {},
     ),
   'quotas.set': ({ quotas }) => quotas.set('x', { keysMax: 1 }),
