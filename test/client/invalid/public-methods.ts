@@ -61,6 +61,9 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   'locks.counter': ['x'],
   'past.erasures': [],
   'auth.mode': [],
+  'secrets.list': [],
+  'secrets.put': ['x', 'y'],
+  'secrets.encrypt': ['x', 'y'],
   'txn().if': ['x', 'version', '=', 1],
   'txn().ifHeld': ['x', 1],
   'op.get': ['x'],
@@ -138,7 +141,8 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
     collections.shapeOf collections.shapesOf collections.readSnapshot held.lose lease.renewed lease.end registration.recover
-    registration.sendHeartbeat
+    registration.sendHeartbeat queue().purgeWaiting
+    secrets.rules secrets.write secrets.isSecret secrets.open secrets.encryptAgain secrets.forCurrentReaders secrets.protectKeys
     tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
     tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
     tx.collection().normalize
