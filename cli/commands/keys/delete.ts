@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
+import { deletedRanges } from '../../../src/client/kv/read-range.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
@@ -15,12 +16,7 @@ import { parseWhole } from '../../input/parsers.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
 import { note, printResult, shorten, toLine } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
-import {
-  deletedParts,
-  countInternalKeys,
-  type TextRange,
-  touchesInternalKeys,
-} from '../../shared/internal-keys.ts';
+import { countInternalKeys, type TextRange, toDeletedRange } from '../../shared/internal-keys.ts';
 import { readMask } from '../../shared/mask-secrets.ts';
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
 import { type Deletion, describeRange, findDeletions, keyDeletion } from './find-deletions.ts';
@@ -167,7 +163,7 @@ async function deleteKeys(
 
 async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {
   const { client, call } = cli;
-  const left = touchesInternalKeys(range) ? await countInternalKeys(client, call) : 0;
+  const left = deletedRanges(range)[0] === range ? 0 : await countInternalKeys(client, call);
   const others = left === 0 ? '' : `, except Kvorum's internal keys under ${INTERNAL_KEY_PREFIX}`;
   const nothing = notFound(`there is no key ${describeRange(range)}${others}`);
   const findLoss = async (): Promise<ConfirmationPrompt> => {
@@ -176,9 +172,10 @@ async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags
     return deletionPrompt(deletions);
   };
   if (!(await isConfirmed(flags, findLoss))) return;
-  let deleted = 0;
-  for (const part of deletedParts(range))
-    deleted += (await client.kv.deleteRange(part, { signal: call.signal, inParts: true })).deleted;
+  const { deleted } = await client.kv.deleteRange(toDeletedRange(range), {
+    signal: call.signal,
+    inParts: true,
+  });
   if (deleted === 0) throw nothing;
   printResult(flags, { deleted, ...(left !== 0 && { left }) }, `deleted ${deleted}`);
   if (left === 0 || flags.json === true) return;

@@ -1,9 +1,10 @@
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
+import { deletedRanges } from '../../../src/client/kv/read-range.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import type { Change } from '../../input/confirm.ts';
 import { toJsonBytes, toWord } from '../../output/output.ts';
 import { atOneRevision } from '../../shared/at-one-revision.ts';
-import { type TextRange, withoutInternalKeys } from '../../shared/internal-keys.ts';
+import type { TextRange } from '../../shared/internal-keys.ts';
 
 /** Something that a command would delete, for people and as data. */
 export interface Deletion {
@@ -14,7 +15,7 @@ export interface Deletion {
 /** Lists the keys that a deletion of this range removes. A range that the user may not read is only described. */
 export async function findDeletions(cli: CliContext, whole: TextRange): Promise<readonly Deletion[]> {
   const lists: (readonly Deletion[])[] = [];
-  for (const range of withoutInternalKeys(whole)) {
+  for (const range of deletedRanges(whole)) {
     const unread = { line: `every key ${describeRange(range)}`, change: { range, action: 'delete' } };
     lists.push((await ifAllowed(deletionsIn(cli, range))) ?? [unread]);
   }

@@ -1,4 +1,4 @@
-import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
+import { deletedParts, type KeyBounds } from '../../core/machine/store/keys/gateway-secrets.ts';
 import type { KvCommand } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -29,7 +29,7 @@ export function readRange(range: KeyRange, call: string): Bounds {
 }
 
 /**
- * Returns the commands that delete a range. All keys are those on both sides of Kvorum's own.
+ * Returns the commands that delete a range.
  *
  * @throws StoreError BAD_REQUEST if a bound is unset or empty
  */
@@ -40,21 +40,24 @@ export function readDeletedRange(range: DeletedRange, call: string): readonly Ra
   const hasBounds = Object.keys(bounds).length > 0;
   if (all === undefined ? !hasBounds : all !== true || hasBounds)
     throw badRequest(`the range of ${call} must be { prefix }, { from, to } or { all: true }`, ALL_ADVICE);
-  if (all === undefined)
-    return [
-      deletionOf(
-        readRange((bounds.prefix === undefined ? { from: '', ...bounds } : bounds) as KeyRange, call),
-      ),
-    ];
-  return [
-    deletionOf({ from: '', to: INTERNAL_KEY_PREFIX }),
-    deletionOf({ from: prefixEnd(INTERNAL_KEY_PREFIX) as string }),
-  ];
+  const keys = (bounds.prefix === undefined ? { from: '', ...bounds } : bounds) as KeyRange;
+  return deletionsOf(readRange(keys, call));
 }
 
-/** Returns the command that deletes the keys within these bounds, which may be all. */
-export function deletionOf(bounds: Bounds): RangeDeletion {
-  return 'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
+/** Returns the commands that delete the keys within these bounds. Nodes of 0.24 do not spare Kvorum's own by themselves. */
+export function deletionsOf(bounds: Bounds): readonly RangeDeletion[] {
+  return deletedRanges(bounds).map((each) =>
+    'prefix' in each ? { kind: 'delete-prefix', ...each } : { kind: 'delete-range', ...each },
+  );
+}
+
+/** Returns the ranges that a deletion covers: the given one, or its parts around Kvorum's own keys. It also takes text. */
+export function deletedRanges(range: Bounds): readonly Bounds[] {
+  const whole: KeyBounds =
+    'prefix' in range ? [range.prefix, prefixEnd(range.prefix)] : [range.from, range.to];
+  return deletedParts(whole).map((part) =>
+    part === whole ? range : { from: part[0], ...(part[1] !== undefined && { to: part[1] }) },
+  );
 }
 
 function fieldsOf(

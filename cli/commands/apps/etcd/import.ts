@@ -9,6 +9,7 @@ import { readDump } from '../../../../src/apps/etcd/import/read-dump.ts';
 import { isDatabase, readSnapshot } from '../../../../src/apps/etcd/import/read-snapshot.ts';
 import { type EtcdAccess, EtcdRefusal, RunningEtcd } from '../../../../src/apps/etcd/import/running-etcd.ts';
 import { clusterIdOf } from '../../../../src/apps/etcd/server/node-view.ts';
+import { deletedRanges } from '../../../../src/client/kv/read-range.ts';
 import { KEY_BYTES_MAX } from '../../../../src/core/machine/store/keys/kv-limits.ts';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -25,7 +26,6 @@ import { readText } from '../../../input/read-text.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, printDone, printWarning, shorten, toWord } from '../../../output/output.ts';
-import { withoutInternalKeys } from '../../../shared/internal-keys.ts';
 import { checkLargestValue, type ImportedValue } from '../../../shared/transfer/check-largest-value.ts';
 import { wrongSource } from '../../../shared/transfer/wrong-source.ts';
 
@@ -112,7 +112,7 @@ function accessOf(url: string, { etcdCa, etcdCert, etcdKey, etcdUser }: ImportFl
 
 /** Returns the confirmation prompt about overwriting keys, or undefined if the cluster has no keys. */
 async function lossOf({ client, call }: CliContext): Promise<ConfirmationPrompt | undefined> {
-  for (const range of withoutInternalKeys({ prefix: '' })) {
+  for (const range of deletedRanges({ prefix: '' })) {
     const { entries } = await client.kv.range(range, { ...call, limit: 1, keysOnly: true });
     const [first] = entries;
     if (first === undefined) continue;

@@ -2,12 +2,11 @@ import { readFileSync } from 'node:fs';
 import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { type Operation, op, type RangeResult } from '../../../../src/client/txn/operations.ts';
 import type { Txn } from '../../../../src/client/txn/txn.ts';
-import type { TxnDone } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
-import { deletedParts, type TextRange } from '../../../shared/internal-keys.ts';
+import { type TextRange, toDeletedRange } from '../../../shared/internal-keys.ts';
 import type { Mask } from '../../../shared/mask-secrets.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 
@@ -211,7 +210,7 @@ function resolveValue(word: string): string | Uint8Array {
 function deleteStep(keys: string | TextRange): Step {
   if (typeof keys !== 'string')
     return step(
-      deleteUsersKeys(keys),
+      op.deleteRange(toDeletedRange(keys)),
       ({ deleted }) => `deleted ${deleted}`,
       ({ deleted }) => ({ deleted }),
     );
@@ -220,27 +219,6 @@ function deleteStep(keys: string | TextRange): Step {
     (result) => `deleted ${count(result)}`,
     (result) => ({ deleted: count(result) }),
   );
-}
-
-/**
- * Deletes a range except for internal keys, as `kvorum delete` does. The sub-ranges between the internal keys are
- * deleted in one nested transaction.
- */
-function deleteUsersKeys(range: TextRange): Operation<{ readonly deleted: number }> {
-  const [first, ...others] = deletedParts(range).map((part) => op.deleteRange(part));
-  if (first !== undefined && others.length === 0) return first;
-  const operations = [first, ...others].flatMap((part) => part ?? []);
-  return {
-    request: { kind: 'txn', compare: [], success: operations.map(({ request }) => request), failure: [] },
-    shape: (result, position) => {
-      const { results } = result as TxnDone;
-      const deleted = operations.reduce(
-        (sum, { shape }, at) => sum + shape(results[at], position).deleted,
-        0,
-      );
-      return { deleted };
-    },
-  };
 }
 
 function count({ existed }: { readonly existed: boolean }): number {

@@ -5,7 +5,7 @@ import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';
 import { checkPut, preservesCurrent } from './current-values.ts';
 import { keyValueMessage } from './key-value-message.ts';
-import { rangeOf } from './keys-of.ts';
+import { deletedSelections, rangeOf } from './keys-of.ts';
 import { NO_STEP, transact } from './transaction.ts';
 
 type Deletion = Message<'DeleteRangeRequest'>;
@@ -50,14 +50,15 @@ async function deleteAtomically(request: Deletion, context: CallContext): Promis
 async function deleteInParts(request: Deletion, context: CallContext): Promise<Deleted> {
   const results: Deleted[] = [];
   try {
-    for (let key: Uint8Array | undefined = request.key; key !== undefined;) {
-      const rest: Deletion = { ...request, key };
-      const options = { timeoutMs: context.timeoutMs, limit: PART_KEYS_MAX, keysOnly: true };
-      const { entries, next } = await context.client.kv.range(rangeOf(rest) ?? { from: key }, options);
-      const last = next === undefined ? undefined : entries.at(-1);
-      key = last && Buffer.concat([last.keyBytes, Uint8Array.of(0)]);
-      results.push(await deleteAtomically({ ...rest, range_end: key ?? request.range_end }, context));
-    }
+    for (const part of deletedSelections(request))
+      for (let key: Uint8Array | undefined = part.key; key !== undefined;) {
+        const rest: Deletion = { ...request, ...part, key };
+        const options = { timeoutMs: context.timeoutMs, limit: PART_KEYS_MAX, keysOnly: true };
+        const { entries, next } = await context.client.kv.range(rangeOf(rest) ?? { from: key }, options);
+        const last = next === undefined ? undefined : entries.at(-1);
+        key = last && Buffer.concat([last.keyBytes, Uint8Array.of(0)]);
+        results.push(await deleteAtomically({ ...rest, range_end: key ?? part.range_end }, context));
+      }
   } catch (error) {
     // Once some keys are deleted, report a timeout: clients take any other code to mean that nothing was deleted.
     throw results.length === 0 ? error : new EtcdError('unavailable', 'request timed out', { cause: error });

@@ -6,7 +6,7 @@ import { RANGE_LIMIT_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
 import type { KvQueryResult, KvQueryRequest } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Message } from '../messages/messages.ts';
 import { keyValueMessage } from './key-value-message.ts';
-import { rangeOf } from './keys-of.ts';
+import { deletedSelections, isWithin, rangeOf } from './keys-of.ts';
 import { filterOf, orderOf, matchesRevisionFilter } from './range-details.ts';
 import type { EtcdTxnStep, StepOptions } from './step.ts';
 import { DEFAULT_RANGE_REQUEST } from './transaction-view.ts';
@@ -84,17 +84,21 @@ export function deleteStep(request: Message<'DeleteRangeRequest'>, { readsLater 
       },
     };
   const deleting = deleteAnyRange(keys);
-  const { key, range_end, prev_kv } = request;
+  const { prev_kv } = request;
+  const parts = deletedSelections(request);
   return {
     operations: prev_kv && !readsLater ? [op.range(keys), deleting] : [deleting],
     respond: async (results, seen) => {
       const { deleted } = results.at(-1) as { readonly deleted: number };
       const { entries = [] } = results[0] as { readonly entries?: readonly KeyValue[] };
-      const isCut = prev_kv && entries.length < deleted;
+      const read = entries.filter(({ keyBytes }) => parts.some((part) => isWithin(keyBytes, part)));
+      const isCut = prev_kv && read.length < deleted;
       const prev_kvs = isCut
-        ? (await seen.read({ ...DEFAULT_RANGE_REQUEST, key, range_end })).kvs
-        : entries.map((entry) => keyValueMessage(entry));
-      if (deleted > 0) seen.recordDeletion(request);
+        ? (await Promise.all(parts.map((part) => seen.read({ ...DEFAULT_RANGE_REQUEST, ...part })))).flatMap(
+            ({ kvs = [] }) => kvs,
+          )
+        : read.map((entry) => keyValueMessage(entry));
+      if (deleted > 0) for (const part of parts) seen.recordDeletion(part);
       return { response_delete_range: { header: seen.header, deleted, prev_kvs } };
     },
   };

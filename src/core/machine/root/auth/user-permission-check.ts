@@ -17,6 +17,7 @@ import { AUTH } from '../../store/auth/auth-requests.ts';
 import { CLUSTER, EVERYTHING } from '../../store/auth/auth-types.ts';
 import type { PermissionSet } from '../../store/auth/permission-set.ts';
 import { countParts, coveredParts, isGatewaySecret } from '../../store/keys/gateway-secrets.ts';
+import { INTERNAL_KEY_PREFIX } from '../../store/keys/kv-limits.ts';
 import { KV } from '../../store/keys/kv-types.ts';
 import { getLease, keysOf } from '../../store/keys/lease-records.ts';
 import { LEASES } from '../../store/keys/lease-requests.ts';
@@ -73,6 +74,7 @@ export class UserPermissionCheck implements PermissionCheck {
   deletion(from: string, to: string | undefined): void {
     this.range(KV, 'write', from, to);
     if (from >= GATEWAY_KEY_PREFIX || (to !== undefined && to <= GATEWAY_KEY_PREFIX)) return;
+    if (this.clusterVersion >= SINCE.sparedInternalKeys && !from.startsWith(INTERNAL_KEY_PREFIX)) return;
     // A wider range needs the gateways' permission only if it would really delete one of their keys.
     const end = to === undefined || to > GATEWAY_KEYS_END ? GATEWAY_KEYS_END : to;
     if (countParts(this.#spaces.space(KV), coveredParts([GATEWAY_KEY_PREFIX, end])) > 0)
