@@ -186,7 +186,7 @@ export interface PolicySettings extends FilterSettings {
   readonly tokenIn?: string | readonly string[];
   /** Roles of which the caller needs at least one. An empty list declares that callers need none. */
   readonly roles?: readonly string[];
-  /** OAuth scopes. An issuer's token must have all of them. Beside `session`, they need an issuer and `roles`. */
+  /** OAuth scopes. An issuer's token must have all of them. They need an issuer in `auth`, and beside `session` also `roles`. */
   readonly scopes?: readonly string[];
   /** Rate limits such as `20/s per user`, `100/m per address`, `5000/d per key` or `300/s`. */
   readonly rateLimit?: string | readonly string[];

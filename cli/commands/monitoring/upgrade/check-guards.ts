@@ -11,10 +11,10 @@ const CHECK = 'guards';
 
 const EFFECTS = {
   all: 'admits every session despite its `scopes`: add `roles`, or `roles: []` if sessions need none',
-  none: 'has `scopes` and no issuer, so upgraded gateways refuse its sessions: require `roles` instead',
+  none: 'has `scopes` and no issuer, so upgraded gateways refuse its callers: require `roles` instead',
 } as const;
 
-/** Fails for routes that hide a guard, and names the policies with `scopes` that no session has. */
+/** Fails for routes that hide a guard, and for `scopes` that no caller has. It names the `scopes` that sessions evade. */
 export async function checkGuards(cli: Pick<CliContext, 'client' | 'call'>): Promise<UpgradeCheck> {
   return (await ifAllowed(findLostGuards(cli))) ?? deniedCheck(CHECK);
 }
@@ -33,13 +33,13 @@ async function findLostGuards({ client, call }: Pick<CliContext, 'client' | 'cal
   if (findSettingsErrors(settings, { isStored: true }).length > 0)
     return { check: CHECK, state: 'wait', detail: 'could not check: the configuration is invalid' };
   const routes = lostGuardErrors(settings).map(describeSettingsIssue);
-  const notes = findSessionScopes(settings).map(
-    ({ policies, admits }) => `the policy ${policies.join(' + ')} ${EFFECTS[admits]}`,
-  );
+  const scopes = findSessionScopes(settings);
+  const notes = scopes.map(({ policies, admits }) => `the policy ${policies.join(' + ')} ${EFFECTS[admits]}`);
   if (gateways.some(({ meta }) => meta['config'] === 'file'))
     notes.push('a gateway loads a file: check it with `npx kvorum gateway plan FILE --no-store`');
   const detail = [...routes, ...notes].join('; ');
-  if (routes.length > 0) return { check: CHECK, state: 'wait', detail };
+  if (routes.length > 0 || scopes.some(({ admits }) => admits === 'none'))
+    return { check: CHECK, state: 'wait', detail };
   if (notes.length > 0) return { check: CHECK, state: 'note', detail };
   return { check: CHECK, state: 'ready', detail: 'no route or policy loses a guard' };
 }

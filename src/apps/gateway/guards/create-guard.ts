@@ -245,8 +245,8 @@ function warn(problem: string): void {
 
 /**
  * Checks a route's RBAC roles and OAuth scopes. The caller needs at least one of the roles. An access token also needs
- * all of the scopes; shop users and API keys need none. Without an issuer, the scopes can only be meant for shop users,
- * who have none and are refused.
+ * all of the scopes; shop users and API keys need none. Without an issuer, the scopes can only be meant for
+ * those callers, who have none and are refused.
  *
  * @throws Problem `token-needed` if the caller is not authenticated, or `not-allowed`
  */
@@ -259,8 +259,8 @@ function checkPermissions(
   const { identity, scopes: granted } = caller;
   if (roles.length > 0 && !roles.some((role) => identity.roles.includes(role)))
     throw new Problem('not-allowed', `this route requires one of the roles ${roles.join(', ')}`);
-  if (identity.kind === 'user' && scopes.length > 0 && !hasIssuer(auth))
-    throw new Problem('not-allowed', `a session lacks the scope ${scopes.join(' ')}`);
+  if (scopes.length > 0 && !hasIssuer(auth))
+    throw new Problem('not-allowed', `the caller lacks the scope ${scopes.join(' ')}`);
   const missing = granted === undefined ? [] : scopes.filter((scope) => !granted.includes(scope));
   if (missing.length === 0) return;
   const challenge = `Bearer error="insufficient_scope", scope="${scopes.join(' ')}"`;

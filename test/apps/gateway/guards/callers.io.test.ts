@@ -274,13 +274,13 @@ test('a caller also needs the roles and scopes of the route', async () => {
   expect((await gate.ask()).status).toBe(401);
 });
 
-test('scopes without an issuer refuse sessions, but no API key', async () => {
+test('scopes without an issuer refuse sessions and API keys', async () => {
   const consumers = { billing: { key: `sha256:${createHash('sha256').update(KEY).digest('hex')}` } };
   const gate = await startGate({ auth: ['session', 'key'], scopes: ['admin'] }, { consumers });
   const { token } = await logIn(gate);
-  expect([(await gate.ask(bearer(token))).status, (await gate.ask(bearer(KEY))).status]).toEqual([403, 200]);
-  gate.route = { ...gate.route, guards: { ...gate.route.guards, auth: ['session', 'company'] } };
-  expect((await gate.ask(bearer(token))).status).toBe(200);
+  expect([(await gate.ask(bearer(token))).status, (await gate.ask(bearer(KEY))).status]).toEqual([403, 403]);
+  gate.route = { ...gate.route, guards: { ...gate.route.guards, auth: ['session', 'key', 'company'] } };
+  expect([(await gate.ask(bearer(token))).status, (await gate.ask(bearer(KEY))).status]).toEqual([200, 200]);
 });
 
 test('a withdrawn key admits nobody after an idle day, and a known one survives an outage of its issuer', async () => {

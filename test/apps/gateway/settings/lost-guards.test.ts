@@ -50,6 +50,7 @@ test.each<[object, readonly string[]]>([
   [{ auth: ['session', 'company'] }, ['policies.own.scopes']],
   [{ auth: ['session', 'company'], roles: ['admin'] }, []],
   [{ auth: ['session', 'company'], roles: [] }, []],
+  [{ auth: 'key' }, ['policies.own.scopes']],
   [{ auth: ['key', 'company'] }, []],
 ])('`scopes` beside %j has the errors %j', (policy, refused) => {
   const issuers = { company: { issuer: 'https://login.test/', audience: 'app' } };

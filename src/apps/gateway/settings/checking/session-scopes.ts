@@ -1,4 +1,4 @@
-/** Finds policies whose `scopes` seem to restrict sessions. Only an issuer's tokens have scopes. */
+/** Finds policies whose `scopes` seem to restrict other callers, although only an issuer's tokens have scopes. */
 
 import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
 import { hasIssuer } from '../../auth-methods.ts';
@@ -6,12 +6,12 @@ import type { GatewaySettings, PolicySettings } from '../../gateway-settings.ts'
 import { mergePolicies } from '../../routes/compile-route.ts';
 import { listOf } from '../../units.ts';
 
-/** Policies that a route combines, and that have `scopes` beside `session`. */
+/** Policies that a route combines, and that have `scopes` beside `session`, or without an issuer. */
 export interface SessionScopes {
   /** Position of the first route that uses them. */
   readonly position: number;
   readonly policies: readonly string[];
-  /** Which sessions a gateway admits: all for lack of `roles`, or none for lack of an issuer. */
+  /** Whom a gateway admits: all sessions for lack of `roles`, or no caller for lack of an issuer. */
   readonly admits: 'all' | 'none';
 }
 
@@ -19,23 +19,23 @@ export interface SessionScopes {
 export function findSessionScopes(settings: GatewaySettings): readonly SessionScopes[] {
   const found = new Map<string, SessionScopes>();
   for (const [position, route] of (settings.routes ?? []).entries()) {
-    const admits = admittedSessions(mergePolicies(route, settings));
+    const admits = admittedCallers(mergePolicies(route, settings));
     const policies = listOf(route.use);
     if (admits !== undefined) found.getOrInsert(JSON.stringify(policies), { position, policies, admits });
   }
   return [...found.values()];
 }
 
-function admittedSessions({ auth, roles, scopes = [] }: PolicySettings): SessionScopes['admits'] | undefined {
+function admittedCallers({ auth, roles, scopes = [] }: PolicySettings): SessionScopes['admits'] | undefined {
   const methods = listOf(auth);
-  if (scopes.length === 0 || !methods.includes('session')) return undefined;
+  if (scopes.length === 0) return undefined;
   if (!hasIssuer(methods)) return 'none';
-  return roles === undefined ? 'all' : undefined;
+  return methods.includes('session') && roles === undefined ? 'all' : undefined;
 }
 
 const DETAILS: Readonly<Record<SessionScopes['admits'], string>> = {
   all: 'sessions have no `scopes`, so anyone who registers in the shop would pass; add `roles`, or `roles: []` if sessions need none',
-  none: '`scopes` needs an issuer in `auth`, because sessions have none; require `roles` instead',
+  none: '`scopes` needs an issuer in `auth`, because sessions, API keys and certificates have none; require `roles` instead',
 };
 
 /** @param settings - without other errors */

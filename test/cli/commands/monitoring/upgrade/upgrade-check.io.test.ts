@@ -105,7 +105,7 @@ test.each([
   expect(members).toEqual({ check: 'members', state: 'wait', detail });
 });
 
-test('the upgrade check fails on a route that hides a guard, and names the policies with scopes for sessions', async () => {
+test('the upgrade check fails on a route that hides a guard, and on scopes without an issuer', async () => {
   await using cluster = await InProcessCluster.start(1);
   const endpoints = [cluster.address(1)];
   await using client = connect(endpoints);
@@ -122,7 +122,7 @@ test('the upgrade check fails on a route that hides a guard, and names the polic
     detail: expect.stringMatching(/^routes\[1\]: takes requests from the guarded route `\/admin\/\*`/),
   });
   expect(await check([guarded], 1)).toMatchObject({
-    state: 'note',
+    state: 'wait',
     detail: expect.stringContaining('the policy admins has `scopes` and no issuer'),
   });
   const rollback = await run(['gateway', 'rollback', '1', '--yes'], { endpoints });
