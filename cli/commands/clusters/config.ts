@@ -6,8 +6,8 @@ import type { Setting } from '../../../cluster/site/resolve-fields.ts';
 import type { LoadedSite, LoadOptions } from '../../../cluster/site/resolve-site.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { SettingsError } from '../../../src/lib/config/settings-error.ts';
-import { isS3Address } from '../../../src/lib/text/s3-address.ts';
 import { note, print, printJson, printTable, printWarning } from '../../output/output.ts';
+import { checkBackupFiles } from './backup/check-site-backups.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
 interface ConfigFlags extends SiteFlags {
@@ -113,23 +113,6 @@ async function loadAllHosts(
   );
   for (const loaded of sites) await checkBackupFiles(loaded, { isLocal: false });
   return { hosts, sites };
-}
-
-/** Checks the keys and the S3 options of the backups. `kvorum up` does not, so that an error in them stops no node. */
-async function checkBackupFiles(
-  { programs }: LoadedSite,
-  { isLocal }: { readonly isLocal: boolean },
-): Promise<void> {
-  const backups = programs.find(({ kind }) => kind === 'backups');
-  if (backups === undefined) return;
-  const texts = (name: string): readonly string[] =>
-    backups.settings.find(({ field }) => field === name)?.texts ?? [];
-  const { recipientsOf } = await import('./backup/key-flags.ts');
-  const recipientsFile = texts('recipients-file').filter((path) => isLocal || existsSync(path));
-  await recipientsOf({ recipient: texts('recipient'), recipientsFile });
-  if (!texts('to').some(isS3Address)) return;
-  const { readS3Settings } = await import('../../../src/operations/backup/storage/s3-settings.ts');
-  readS3Settings({ ...backups.environment, ...(!isLocal && { AWS_CA_BUNDLE: '' }) });
 }
 
 async function checkAll(file: string, json: boolean): Promise<void> {

@@ -7,10 +7,10 @@ import {
   type SecretRule,
   stampOf,
 } from '../../core/machine/store/secrets/secret-requests.ts';
-import { checkRecipient, readIdentities } from '../../lib/age/age-keys.ts';
+import { checkRecipients, readIdentities } from '../../lib/age/age-keys.ts';
 import { createDecrypter, createEncrypter, NoMatch } from '../../lib/age/age-stream.ts';
 import { readAgeHeader } from '../../lib/base/age-header.ts';
-import { errorMessage, StoreError } from '../../lib/base/errors.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
 import { cleanEnvironmentValue, variableOf } from '../../lib/text/clean-environment-value.ts';
 import { binaryText } from '../bytes.ts';
@@ -26,14 +26,7 @@ export async function createRule(prefix: string, given: readonly string[]): Prom
       `a prefix has 1 to ${SECRET_RECIPIENTS_MAX} recipients`,
       '`npx kvorum secret keygen` creates one.',
     );
-  for (const [at, text] of given.entries())
-    await checkRecipient({ text: text.trim(), origin: `recipient ${at + 1}` });
-  // The library refuses post-quantum keys beside classic ones, which `createEncrypter` does not.
-  const encrypter = new (await import('age-encryption')).Encrypter();
-  for (const recipient of recipients) encrypter.addRecipient(recipient);
-  await encrypter.encrypt('').catch((error: unknown) => {
-    throw badRequest(errorMessage(error), 'Give all readers the same kind of key.');
-  });
+  await checkRecipients(given.map((text, at) => ({ text: text.trim(), origin: `recipient ${at + 1}` })));
   return { prefix, recipients, id: hash('sha256', recipients.join()).slice(0, 32) };
 }
 

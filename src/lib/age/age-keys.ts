@@ -27,8 +27,19 @@ export async function readIdentities(flag: string, file: string): Promise<Identi
   return keys.map(({ text }) => text);
 }
 
-/** @throws StoreError CONFIG_INVALID unless the text is a public key */
-export async function checkRecipient({ text, origin }: KeyText): Promise<void> {
+/** @throws StoreError CONFIG_INVALID unless the texts are public keys, and either all or none are post-quantum */
+export async function checkRecipients(keys: readonly KeyText[]): Promise<void> {
+  for (const key of keys) await checkRecipient(key);
+  if (keys.length < 2) return;
+  // The library refuses the mix, which is only as strong as its classic key. `createEncrypter` hides it from that check.
+  const encrypter = new (await import('age-encryption')).Encrypter();
+  for (const { text } of keys) encrypter.addRecipient(text);
+  await encrypter.encrypt('').catch((error: unknown) => {
+    throw invalid(errorMessage(error), 'Give all recipients the same kind of key: post-quantum or classic.');
+  });
+}
+
+async function checkRecipient({ text, origin }: KeyText): Promise<void> {
   if (PRIVATE_KEY.test(text)) {
     const advice = 'Keep it off this host, and give its public key, which `age-keygen -y FILE` prints.';
     throw invalid(`${origin} is a private key`, advice);

@@ -150,6 +150,7 @@ test('key files may have comments, blank lines, CRLF and a byte order mark', asy
 
 test('an invalid key is an error that never repeats the key, and never turns encryption off', async () => {
   const encrypted = await encrypt(Buffer.from(KEY));
+  const hybrid = await identityToRecipient(await generateHybridIdentity());
   const cases: readonly (readonly [() => Promise<unknown>, message: string])[] = [
     [() => recipientsOf({ recipient: [KEY] }), '--recipient is a private key'],
     [() => recipientsOf({ recipient: [PUBLIC, ''] }), '--recipient number 2 is not an age public key'],
@@ -157,6 +158,7 @@ test('an invalid key is an error that never repeats the key, and never turns enc
     [() => recipientsOf({ recipient: ['ssh-ed25519 AAAA'] }), 'is not an age public key'],
     [() => recipientsOf({ recipientsFile: [fileWith(`# key\n${KEY}`)] }), 'keys is a private key'],
     [() => recipientsOf({ recipientsFile: [fileWith('# nobody\n')] }), 'contains no key'],
+    [() => recipientsOf({ recipient: [PUBLIC], recipientsFile: [fileWith(hybrid)] }), 'post-quantum'],
     [() => recipientsOf({ recipientsFile: [''] }), 'cannot be read'],
     [() => identitiesOf({ identity: [KEY] }), 'takes a file name'],
     [() => identitiesOf({ identity: [fileWith(PUBLIC)] }), 'is a public key'],

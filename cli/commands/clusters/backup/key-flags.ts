@@ -1,7 +1,7 @@
 /** The flags that name age keys. */
 
 import { type Command, Option } from 'commander';
-import { checkRecipient, readIdentities, readKeyFile } from '../../../../src/lib/age/age-keys.ts';
+import { checkRecipients, readIdentities, readKeyFile } from '../../../../src/lib/age/age-keys.ts';
 import { type Identities, type Recipients } from '../../../../src/lib/age/age-stream.ts';
 import { collect } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
@@ -68,7 +68,7 @@ export async function recipientsOf({
     origin: recipient.length === 1 ? '--recipient' : `--recipient number ${index + 1}`,
   }));
   for (const file of recipientsFile) keys.push(...(await readKeyFile('--recipients-file', file)));
-  for (const key of keys) await checkRecipient(key);
+  await checkRecipients(keys);
   return [...new Set(keys.map(({ text }) => text))];
 }
 

@@ -81,6 +81,13 @@ export class GitCheckout {
     return shorten(`${hash} ${subject}`, REVISION_MESSAGE_LENGTH_MAX - end.length) + end;
   }
 
+  /** Whether git ignores a file or a directory of this checkout. */
+  ignores(path: string): boolean {
+    // Asked about `.`, git would also apply the patterns for the directory's contents.
+    const args = ['check-ignore', '--', `./${basename(path)}`];
+    return this.#run(args, { cwd: dirname(path), statusMax: 1 }) !== '';
+  }
+
   #hasChanges(isSelected: (path: string) => boolean): boolean {
     const status = ['status', '--porcelain', '--no-renames', '--untracked-files=all'] as const;
     // The output of a build may depend on any file of the checkout.
@@ -92,10 +99,7 @@ export class GitCheckout {
   }
 
   #isIgnored(): boolean {
-    if (this.#directory === this.#top) return false;
-    // Asked about `.`, git would also apply the patterns for the directory's contents.
-    const args = ['check-ignore', '--', `./${basename(this.#directory)}`];
-    return this.#run(args, { cwd: dirname(this.#directory), statusMax: 1 }) !== '';
+    return this.#directory !== this.#top && this.ignores(this.#directory);
   }
 
   #list(command: string, ...args: readonly string[]): readonly string[] {

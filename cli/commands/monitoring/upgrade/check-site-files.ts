@@ -2,6 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { UNIT, UNIT_PATH } from '../../../../cluster/site/site-files.ts';
 import { SettingsError } from '../../../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
+import { checkBackupKeys } from '../../clusters/backup/check-site-backups.ts';
+import { loadSiteHosts } from './load-site-hosts.ts';
 import type { UpgradeCheck } from './upgrade-checks.ts';
 
 /** Checks the files that `kvorum init` generated and `install.sh` installed on this host. */
@@ -10,6 +12,7 @@ export async function checkSiteFiles(site: string, unit: string = UNIT_PATH): Pr
   if (!existsSync(site)) return { check, state: 'ready', detail: `this host has no ${site}` };
   try {
     await (await import('../../clusters/up/load-site.ts')).checkHosts(site);
+    for (const host of (await loadSiteHosts(site)) ?? []) await checkBackupKeys(host, { isLocal: false });
     const installed = existsSync(unit) ? readFileSync(unit, 'utf8') : UNIT;
     const missing = Array.from(UNIT.matchAll(/^(\w+=).*/gm)).filter(
       ([, name = '']) => !installed.includes(`\n${name}`),

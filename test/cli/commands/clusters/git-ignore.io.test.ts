@@ -4,11 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { createReader } from '../../../client/secrets/readers.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { startParent } from '../../../system/manual/tutorial-project.ts';
 import { run } from '../../run-cli.ts';
+import { setUpNode } from '../../set-up-node.ts';
 
 const INIT = ['init', '--names=', '--backups='];
 const PUBLIC_FILES = ['.gitignore', 'ca.pem', 'clusters.json', 'install.sh', 'kvorum.service', 'kvorum.yaml'];
@@ -71,4 +73,21 @@ test("`init` into a project keeps the project's own ignored files, and hides no 
   await init();
   expect(readFileSync(join(cwd, '.gitignore'), 'utf8')).toBe(lines);
   expect(stagedIn(cwd)).toEqual([...PUBLIC_FILES, 'server.js']);
+});
+
+test('backup save warns if git would stage its unencrypted file', async () => {
+  const { cluster } = await setUpNode();
+  const cwd = temporaryDirectory();
+  const warns = async (...words: string[]): Promise<boolean> => {
+    const options = { cwd, endpoints: cluster.endpoints, env: { PATH: process.env['PATH']!, HOME: cwd } };
+    const { status, stderr } = await run(['backup', 'save', ...words], options);
+    expect(status).toBe(0);
+    return stderr.includes('would stage it');
+  };
+  expect(await warns('before-git.backup')).toBe(false);
+  writeFileSync(join(cwd, '.gitignore'), 'ignored.*\n');
+  stagedIn(cwd);
+  expect(await warns('monday.backup')).toBe(true);
+  expect(await warns('ignored.backup')).toBe(false);
+  expect(await warns('monday.backup.age', '--recipient', (await createReader()).recipient)).toBe(false);
 });

@@ -4,6 +4,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkSiteFiles } from '../../../../cli/commands/monitoring/upgrade/check-site-files.ts';
+import { createReader } from '../../../client/secrets/readers.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const NOBODY = 65_534;
@@ -44,4 +45,14 @@ test.each(['kvorum.yaml', 'secrets.env'])(
 
 test('an invalid site is reported as invalid, whatever words its error quotes', async () => {
   expect(await checkUnprivileged(writeSite('EACCES: 1\n'))).toMatchObject({ state: 'wait' });
+});
+
+test('a site whose backups have both post-quantum and classic recipients is not ready', async () => {
+  const [classic, hybrid] = [await createReader(), await createReader({ isPostQuantum: true })];
+  const check = (recipient: readonly string[]): Promise<unknown> => {
+    const dir = writeSite(JSON.stringify({ backups: { to: 'backups', recipient } }));
+    return checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
+  };
+  expect(await check([classic.recipient])).toMatchObject({ state: 'ready' });
+  expect(await check([classic.recipient, hybrid.recipient])).toMatchObject({ state: 'wait' });
 });
