@@ -11,7 +11,6 @@ import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
 import { firstLine } from '../../src/lib/files/first-line.ts';
-import { enableAuthentication } from '../../src/service/enable-authentication.ts';
 import { ETCD_USER, SITE_USER } from './host-certificates.ts';
 import { isEtcdUser } from './plan-certificates.ts';
 import type { SiteFile } from './site-file.ts';
@@ -111,7 +110,7 @@ export async function setUpAuthentication(
   for (const [user, names] of services) await addUser(user, serviceRoleName(user), serviceRole(user, names));
   if ((await auth.mode(call)) === 'on') return;
   checkAdded(await auth.addUser(ADMIN_USER, { roles: [ADMIN], password: adminPassword }, call));
-  checkAdded(await enableAuthentication(client, call));
+  checkAdded(await client.auth.setMode('on', call));
 }
 
 /** Creates `ETCD_USER`, unless it exists. A server may act for a user only if it could grant all roles of that user. */

@@ -11,3 +11,8 @@ export function timeLeft<Options extends CallOptions>(options: Options, defaultM
   const endMs = performance.now() + timeoutMs;
   return () => ({ ...options, timeoutMs: Math.max(0, endMs - performance.now()) });
 }
+
+/** Returns only the options that end a call, which every request accepts. */
+export function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
+  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+}

@@ -21,7 +21,7 @@ import { unlessCode } from '../../lib/base/unless-code.ts';
 import { bindListener } from '../bind-context.ts';
 import { binaryText, type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { CALL_OPTIONS, READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
-import { timeLeft } from '../calls/time-left.ts';
+import { callOf, timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { PUT_OPTIONS, REVISION_OPTIONS } from '../kv/key-options.ts';
 import type { PutOptions, PutResult, RevisionOptions } from '../kv/key-types.ts';
@@ -265,10 +265,6 @@ export class SecretsClient {
     const isSame = current !== undefined && opened !== undefined && Buffer.compare(opened, plain) === 0;
     return isSame ? current.value : encryptSecret(rule, key, plain);
   }
-}
-
-function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
-  return { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
 }
 
 /** Returns undefined for the result of another state machine. */

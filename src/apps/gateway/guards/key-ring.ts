@@ -1,7 +1,7 @@
+import { keysText, newKey, readKeys, type SharedKey } from '../../../client/auth/signing-keys.ts';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
-import { keysText, newKey, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 
 const ROTATION_INTERVAL_MS = DAY_MS;
 /** Maximum number of retained keys. One is created per day, so sticky cookies stay valid for this many days. */

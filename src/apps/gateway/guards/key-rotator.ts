@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import { keysText, publicKeyOf, readKeys, type SharedKey } from '../../../client/auth/signing-keys.ts';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import {
@@ -7,8 +8,6 @@ import {
   PUBLIC_KEYS_STORE_KEY,
 } from '../../../lib/base/gateway-store-keys.ts';
 import { sleep } from '../../../lib/process/retry.ts';
-import { publicKeyOf } from '../../../service/caller.ts';
-import { keysText, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { writeCacheFile, readCacheFile } from '../cache-file.ts';
 import { KeyRing } from './key-ring.ts';

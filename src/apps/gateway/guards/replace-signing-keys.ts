@@ -1,3 +1,10 @@
+import {
+  keysText,
+  newKey,
+  publicKeyOf,
+  readKeys,
+  type SharedKey,
+} from '../../../client/auth/signing-keys.ts';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
@@ -7,9 +14,7 @@ import {
   SHARED_SECRETS_STORE_KEY,
 } from '../../../lib/base/gateway-store-keys.ts';
 import { poll, sleep } from '../../../lib/process/retry.ts';
-import { publicKeyOf } from '../../../service/caller.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
-import { keysText, newKey, readKeys, type SharedKey } from '../../../service/shared-keys.ts';
 import { POLL_INTERVAL_MS, PROPAGATION_MS } from './key-rotator.ts';
 
 /** Maximum wait for the gateways, in ms. One that misses the change switches at its next poll. */

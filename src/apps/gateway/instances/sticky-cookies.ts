@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
+import type { SharedKey } from '../../../client/auth/signing-keys.ts';
 import { tryOr } from '../../../lib/base/try-or.ts';
-import type { SharedKey } from '../../../service/shared-keys.ts';
 import type { KeyRotator } from '../guards/key-rotator.ts';
 
 const ALGORITHM = 'aes-256-gcm';

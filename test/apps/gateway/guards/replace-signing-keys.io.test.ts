@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { replaceSigningKeys } from '../../../../src/apps/gateway/guards/replace-signing-keys.ts';
+import { keysText } from '../../../../src/client/auth/signing-keys.ts';
 import type { InstanceStatus } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { PRIVATE_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
-import { keysText } from '../../../../src/service/shared-keys.ts';
 import { setUp } from '../../../client/fixture.ts';
 
 test('a rotation names each registered gateway that has neither confirmed nor deregistered', async () => {

@@ -13,9 +13,10 @@ import {
   ServerCredentials,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { readKeys } from '../../../../src/client/auth/signing-keys.ts';
 import { signCallerHeaders } from '../../../../src/service/caller.ts';
 import { callerOf, type GatewayCaller, join as joinRegistry } from '../../../../src/service/join.ts';
-import { readKeys, SharedKeys } from '../../../../src/service/shared-keys.ts';
+import { SharedKeys } from '../../../../src/service/shared-keys.ts';
 import { clientOf, setUp } from '../../../client/fixture.ts';
 import { startService, urlOf } from '../../../service/fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

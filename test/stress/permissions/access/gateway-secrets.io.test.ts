@@ -2,6 +2,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { keysText, newKey, publicKeyOf, readKeys } from '../../../../src/client/auth/signing-keys.ts';
 import { op } from '../../../../src/client/txn/operations.ts';
 import {
   GATEWAY_SECRETS,
@@ -39,14 +40,15 @@ test('reads, comparisons, watches and deletions cover the secrets only if their 
     });
     expect(result).toMatchObject({ succeeded: true, results: [{ count: covered.length }] });
 
+    const deleted = covered.filter((key) => from.startsWith('kvorum/') || !key.startsWith('kvorum/'));
     await client.txn().do(op.deleteRange(range)).commit();
     const left = await Promise.all(KEYS.map(async (key) => (await kv.get(key))?.key));
-    expect(KEYS.filter((key) => !left.includes(key))).toEqual(covered);
+    expect(KEYS.filter((key) => !left.includes(key))).toEqual(deleted);
     expect(await read({ revision })).toEqual(covered);
     const watch = client.watch({ ...range, fromRevision: Math.min(...revisions) });
-    const events = await take(watch, 2 * covered.length);
+    const events = await take(watch, covered.length + deleted.length);
     await watch.return?.();
-    expect(events.map(({ key }) => key).toSorted()).toEqual([...covered, ...covered].toSorted());
+    expect(events.map(({ key }) => key).toSorted()).toEqual([...covered, ...deleted].toSorted());
   });
   await fc.assert(property, { numRuns: 25, examples: [[['0', '~']], [[GATEWAY_SECRETS, '~']]] });
   await kv.put(SECRET, 'x');
@@ -78,7 +80,23 @@ test("permissions for all keys neither read the gateways' secrets nor write thei
     ];
     for (const call of calls) expect(await outcomeOf(call())).toBe(kv === asEdge.kv ? 'allowed' : 'DENIED');
   }
-  expect(await outcomeOf(asApp.kv.deleteRange({ from: 'a', to: 'z' }))).toBe('DENIED');
+  expect(await outcomeOf(asApp.kv.deleteRange({ from: 'kvorum/', to: 'z' }))).toBe('DENIED');
+  const wide = asApp.machine('kv').command({ kind: 'delete-range', from: 'a', to: 'z' });
+  expect(await outcomeOf(wide)).toBe('allowed');
   expect((await asApp.kv.range({ prefix: 'kvorum/' })).entries.map(({ key }) => key)).toEqual([PUBLIC]);
   expect(await outcomeOf(asEdge.kv.get('kvorum/jobs/mail/1'))).toBe('DENIED');
+});
+
+test('a client that enables authentication replaces the signing keys, which anyone could read', async () => {
+  const { cluster, client: open } = await setUpNode();
+  const root = clientOf(cluster.endpoints, await addUser(open, 'root', { roles: ['admin'] }));
+  const former = keysText([newKey()]);
+  await Promise.all([SECRET, PUBLIC].map((key) => open.kv.put(key, former)));
+  const read = () => Promise.all([SECRET, PUBLIC].map(async (key) => (await root.kv.get(key))?.text()));
+  expect(await open.auth.setMode('on')).toEqual({ kind: 'done' });
+  const [privateText, publicText] = await read();
+  expect(privateText).not.toBe(former);
+  expect(publicText).toBe(keysText(readKeys(privateText).map(publicKeyOf)));
+  await root.auth.setMode('on');
+  expect(await read()).toEqual([privateText, publicText]);
 });

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { readKeys } from '../../../../src/client/auth/signing-keys.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import {
   PRIVATE_KEYS_STORE_KEY,
@@ -10,7 +11,6 @@ import { readClaims } from '../../../../src/lib/passwords/login-claims.ts';
 import { loginToken, operatorToken, searchToken } from '../../../../src/node/auth/login-tokens.ts';
 import { fetchWelcomeFrame } from '../../../../src/node/transport/fetch-welcome-frame.ts';
 import { callerOf, CALLER_HEADER, signCallerHeaders } from '../../../../src/service/caller.ts';
-import { readKeys } from '../../../../src/service/shared-keys.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { Disks, leaderOf } from '../../../node/disks.ts';
