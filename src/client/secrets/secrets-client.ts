@@ -20,7 +20,7 @@ import { requireArgument } from '../../lib/base/require-argument.ts';
 import { unlessCode } from '../../lib/base/unless-code.ts';
 import { bindListener } from '../bind-context.ts';
 import { binaryText, type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
-import { CALL_OPTIONS, READ_OPTIONS, WAIT_OPTIONS } from '../calls/option-rules.ts';
+import { READ_OPTIONS, WAIT_OPTIONS, WRITE_OPTIONS } from '../calls/option-rules.ts';
 import { callOf, timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { PUT_OPTIONS, REVISION_OPTIONS } from '../kv/key-options.ts';
@@ -31,7 +31,7 @@ import { builtInMachineClient } from '../machine-client.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import { prefixSource } from '../mirror/prefix-source.ts';
 import { type KeySnapshot, type KeyValues, readKeySnapshot } from '../mvcc/replace-keys.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
 import { op } from '../txn/operations.ts';
 import { failureOf, sendTxn, Txn } from '../txn/txn.ts';
@@ -183,19 +183,19 @@ export class SecretsClient {
    * @param recipients - the public keys of all readers (`age1…`)
    * @throws StoreError TOO_BUSY if a key of the prefix has changed meanwhile
    */
-  async protect(prefix: Bytes, recipients: readonly string[], options: CallOptions = {}): Promise<number> {
-    options = readOptions(arguments, { call: 'protect()', at: 2, known: CALL_OPTIONS });
+  async protect(prefix: Bytes, recipients: readonly string[], options: WriteOptions = {}): Promise<number> {
+    options = readOptions(arguments, { call: 'protect()', at: 2, known: WRITE_OPTIONS });
     requireArgument(recipients, 'a list', 'the recipients', "secrets.protect('secrets/', ['age1…'])");
     const rule = await createRule(toKey(prefix), recipients);
     const keys = { prefix: Buffer.from(rule.prefix, 'latin1') };
-    return this.protectKeys(rule, await readKeySnapshot(this.#kv, keys, options), options);
+    return this.protectKeys(rule, await readKeySnapshot(this.#kv, keys, callOf(options)), options);
   }
 
   /** @internal Like `protect`, unless the prefix differs from the snapshot. */
   async protectKeys(
     rule: SecretRule,
     { entries, revision }: KeySnapshot,
-    call: CallOptions,
+    call: WriteOptions,
   ): Promise<number> {
     if (entries.size > PROTECTED_KEYS_MAX)
       throw badRequest(
@@ -226,8 +226,8 @@ export class SecretsClient {
   }
 
   /** Stops protecting a prefix, which must have no keys. Resolves to false if it was not protected. */
-  async unprotect(prefix: Bytes, options: CallOptions = {}): Promise<boolean> {
-    options = readOptions(arguments, { call: 'unprotect()', at: 1, known: CALL_OPTIONS });
+  async unprotect(prefix: Bytes, options: WriteOptions = {}): Promise<boolean> {
+    options = readOptions(arguments, { call: 'unprotect()', at: 1, known: WRITE_OPTIONS });
     const { result } = await this.#machine.command({ kind: 'unprotect', prefix: toKey(prefix) }, options);
     if (result.kind === 'done') return result.existed;
     throw refusalOf(result);
