@@ -47,12 +47,13 @@ test('an invalid site is reported as invalid, whatever words its error quotes', 
   expect(await checkUnprivileged(writeSite('EACCES: 1\n'))).toMatchObject({ state: 'wait' });
 });
 
+function checkRecipients(recipient: readonly string[]): Promise<unknown> {
+  const dir = writeSite(JSON.stringify({ backups: { to: 'backups', recipient } }));
+  return checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
+}
+
 test('a site whose backups have both post-quantum and classic recipients is not ready', async () => {
   const [classic, hybrid] = [await createReader(), await createReader({ isPostQuantum: true })];
-  const check = (recipient: readonly string[]): Promise<unknown> => {
-    const dir = writeSite(JSON.stringify({ backups: { to: 'backups', recipient } }));
-    return checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
-  };
-  expect(await check([classic.recipient])).toMatchObject({ state: 'ready' });
-  expect(await check([classic.recipient, hybrid.recipient])).toMatchObject({ state: 'wait' });
+  expect(await checkRecipients([classic.recipient])).toMatchObject({ state: 'ready' });
+  expect(await checkRecipients([classic.recipient, hybrid.recipient])).toMatchObject({ state: 'wait' });
 });

@@ -57,6 +57,13 @@ quota set app/ --bytes 100MiB --keys 50000
 quota list
 `;
 
+/** The last release prints a line for each item of these lists. The changelog names the path that now has the items. */
+const ITEM_PATHS: Readonly<Record<string, string>> = {
+  'role list': '.roles[]',
+  'user list': '.users[]',
+  'token list': '.tokens[]',
+};
+
 /** Folders with the HTTP servers of nodes, gateways and the shop. */
 const SERVER_SOURCES = ['src/node', 'src/service', 'src/http', 'src/apps/gateway'];
 
@@ -68,7 +75,9 @@ test('`--json` output keeps the exit status, paths and types of the last release
   // A path that was null in a release may have any type.
   const current = outputs.map(([line, all]) => [
     line,
-    all.flatMap((each) => [each, each.replace(/:\w+$/, ':null')]),
+    all
+      .map((each) => each.replace(ITEM_PATHS[line] ?? '', ''))
+      .flatMap((each) => [each, each.replace(/:\w+$/, ':null')]),
   ]);
   expect(lostFeatures('json', Object.fromEntries(current) as Surface)).toEqual([]);
 });
