@@ -105,9 +105,10 @@ export class SecretsClient {
       } catch (error) {
         if (!(error instanceof StoreError) || error.code !== 'BAD_REQUEST' || error.outcome === 'unknown')
           throw error;
-        const { revision } = rule;
+        const { id, revision } = rule;
         [rule] = await this.#rules({ key: binary }, call());
-        if (rule?.revision === revision) throw error;
+        // Changing the readers of an empty prefix takes no revision.
+        if (rule?.id === id && rule.revision === revision) throw error;
       }
     }
     const advice = 'See `npx kvorum secret list`, and add one with `npx kvorum secret protect`.';

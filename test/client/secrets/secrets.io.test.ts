@@ -177,3 +177,15 @@ test('the APIs of etcd and Consul get the refusal', async () => {
   }
   expect([etcd.bugs, consul.bugs]).toEqual([[], []]);
 });
+
+test('a put follows a change of the readers of an empty prefix, which takes no revision', async () => {
+  const [first, second] = [await createReader(), await createReader()];
+  await using store = memoryStore();
+  await store.secrets.protect('s/', [first.recipient]);
+  let attempts = 0;
+  await store.secrets.write('s/a', 'value', {}, async (encrypted) => {
+    if (attempts++ === 0) await store.secrets.protect('s/', [second.recipient]);
+    return store.kv.put('s/a', encrypted);
+  });
+  expect(attempts).toBe(2);
+});
