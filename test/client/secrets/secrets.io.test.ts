@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { Encrypter } from 'age-encryption';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { ConsulFixture } from '../../apps/consul/consul-fixture.ts';
@@ -166,15 +166,12 @@ test('the APIs of etcd and Consul get the refusal', async () => {
   const refused = await etcd.json('/v3/kv/put', { key: btoa('s/a'), value: btoa('x') });
   expect(refused).toMatchObject({ status: 400, body: { message: expect.stringContaining('is secret') } });
   const consul = await ConsulFixture.start();
-  try {
-    await consul.client.secrets.protect('s/', [recipient]);
-    expect(await (await consul.agent()).put('/v1/kv/s/a', 'x')).toMatchObject({
-      status: 400,
-      text: expect.stringContaining('is secret'),
-    });
-  } finally {
-    await consul.close();
-  }
+  onTestFinished(() => consul.close());
+  await consul.client.secrets.protect('s/', [recipient]);
+  expect(await (await consul.agent()).put('/v1/kv/s/a', 'x')).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('is secret'),
+  });
   expect([etcd.bugs, consul.bugs]).toEqual([[], []]);
 });
 
