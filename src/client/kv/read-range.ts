@@ -1,4 +1,4 @@
-import { deletedParts, type KeyBounds } from '../../core/machine/store/keys/gateway-secrets.ts';
+import { deletedParts, type KeyBounds } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvCommand } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { isObject } from '../../lib/base/is-object.ts';

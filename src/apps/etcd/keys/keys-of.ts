@@ -1,6 +1,6 @@
 import { toBinary } from '../../../client/bytes.ts';
 import type { KeyRange } from '../../../client/kv/key-types.ts';
-import { deletedParts } from '../../../core/machine/store/keys/gateway-secrets.ts';
+import { deletedParts } from '../../../core/machine/store/keys/kv-limits.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 
 /** Keys that a message selects. */

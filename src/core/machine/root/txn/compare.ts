@@ -1,7 +1,8 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import type { CountedRecords } from '../../../records/records.ts';
 import { everyInSteps, type Steps } from '../../framework/steps.ts';
-import { countParts, coveredParts, type KeyBounds, readParts } from '../../store/keys/gateway-secrets.ts';
+import { countParts, coveredParts, readParts } from '../../store/keys/gateway-secrets.ts';
+import type { KeyBounds } from '../../store/keys/kv-limits.ts';
 import { compareBytes, getKv, rangeKv } from '../../store/keys/kv-records.ts';
 import type { KvRecord } from '../../store/keys/kv-types.ts';
 import type { Comparator, KeyComparison } from './txn-requests.ts';

@@ -40,3 +40,23 @@ export function expiringKeyBytes(key: string, value: Uint8Array): number {
 export const SHARD_ASSIGNMENT_BYTES_MAX: number = 256 * 1_024;
 /** Maximum size in bytes of the value of a shard member's key that a full store accepts from its reserve. */
 export const SHARD_MEMBER_BYTES_MAX = 1_024;
+
+/** The first key after Kvorum's own. */
+const INTERNAL_KEYS_END = `${INTERNAL_KEY_PREFIX.slice(0, -1)}0`;
+
+/** The keys from `from` (inclusive) to `to` (exclusive; unbounded if undefined). */
+export type KeyBounds = readonly [from: string, to: string | undefined];
+
+/** Returns the parts of a range that a deletion may cover, in key order. It spares Kvorum's own keys, unless it starts there. */
+export function deletedParts(bounds: KeyBounds): readonly KeyBounds[] {
+  if (bounds[0].startsWith(INTERNAL_KEY_PREFIX)) return [bounds];
+  return partsOutside(INTERNAL_KEY_PREFIX, INTERNAL_KEYS_END, bounds);
+}
+
+/** Returns the parts of a range before `start`, and from `end` on. */
+export function partsOutside(start: string, end: string, bounds: KeyBounds): readonly KeyBounds[] {
+  const [from, to] = bounds;
+  if (from >= end || (to !== undefined && to <= start)) return [bounds];
+  const before: readonly KeyBounds[] = from < start ? [[from, start]] : [];
+  return to === undefined || to > end ? [...before, [end, to]] : before;
+}
