@@ -15,7 +15,7 @@ const SEEK = join(import.meta.dirname, 'seek-partitions.ts');
 
 /** Returns the names of the mutants that make up the score. */
 export function scoredMutants(root: string): readonly string[] {
-  return readFileSync(join(root, 'src/docs/concepts/design.md'), 'utf8')
+  return readFileSync(join(root, 'src/core/design/design.md'), 'utf8')
     .split(/^## /m)
     .filter((section) => SECTIONS.has(section.slice(0, section.indexOf('\n'))))
     .flatMap((section) => section.match(/(?<=`)[\w-]+(?=` \|$)/gm) ?? []);

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { mutantNames } from '../../stress/mutants/mutant.ts';
 import { prose, ROOT } from './pages.ts';
 
-const DESIGN = 'src/docs/concepts/design.md';
+const DESIGN = 'src/core/design/design.md';
 
-test.each([DESIGN, 'src/docs/concepts/design-decisions.md', 'src/docs/concepts/maturity.md'])(
+test.each([DESIGN, 'src/core/design/design-decisions.md', 'src/core/design/test-evidence.md'])(
   'every file that %s names exists',
   (page) => {
     const paths = Array.from(prose(page).matchAll(/`((?:src|test)\/[^`]+)`/g), ([, path = '']) => path);
