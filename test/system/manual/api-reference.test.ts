@@ -26,6 +26,12 @@ test('the reference omits the constructors that need an internal type', () => {
   expect(SECTIONS.get('RetryAfter')).toContain('constructor');
 });
 
+test('the reference omits internal members, and keeps those beside them', () => {
+  expect(SECTIONS.get('Watch')).not.toMatch(/unlisten|isSated|misses/);
+  expect(SECTIONS.get('Watch')).toMatch(/nextRevision[^]*take\(\)/);
+  expect(SECTIONS.get('RemoteService')).toMatch(/name: string;\n {2}\/\*\* Describes/);
+});
+
 test('every type is complete, also a union whose members have comments', () => {
   expect(SECTIONS.get('LiveChange')).toMatch(/'enter' \| 'change'[^]*'leave'[^]*'ready'/);
   const types = [...SECTIONS].filter(([, text]) => /^type /m.test(text));
