@@ -176,7 +176,7 @@ function routesTo({ nodes, ca }: DisturbedCluster, id: number): readonly NodeRou
 test('every path of a node has a sample, and the manual names every exemption', () => {
   expect(Object.keys(PATHS).toSorted()).toEqual(ROUTES.map(({ path }) => path).toSorted());
   for (const words of Object.keys(EXEMPTIONS))
-    expect(readFileSync('src/docs/operations/security.md', 'utf8')).toContain(words);
+    expect(readFileSync('src/docs/reference/access-checks.md', 'utf8')).toContain(words);
 });
 
 test.each(Object.keys(STATES))('a node that is %s admits no refused caller', async (name) => {
