@@ -20,7 +20,10 @@ export interface KvWatchOptions {
   readonly withState?: boolean;
 }
 
-/** Yields the current keys, and then every change to them, without a gap. */
+/**
+ * Yields the current keys, and then every change to them, without a gap. It reads the keys at the first `next()`, about
+ * 16 MiB at a time. After an abort, start it again.
+ */
 export interface WatchWithState<Event> extends AsyncIterableIterator<Event>, AsyncDisposable {}
 
 /** Approximate number of bytes of keys and values that are read ahead of a slow reader, whose revision may be compacted. */

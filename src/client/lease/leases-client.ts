@@ -121,7 +121,10 @@ export class LeasesClient {
     return ttlMs === 0 ? undefined : ttlMs;
   }
 
-  /** Revokes a lease and deletes its keys. `existed` is false if the lease was already gone. */
+  /**
+   * Revokes a lease and deletes its keys. `existed` is false if the lease was already gone. It needs write permission
+   * for all of these keys.
+   */
   async revoke(
     id: LeaseId,
     options: WriteOptions = {},

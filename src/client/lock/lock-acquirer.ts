@@ -35,7 +35,11 @@ export const LOCK_OPTIONS: Rules<LockOptions> = { ...CALL_OPTIONS, ttlMs: 'numbe
 
 /** Options of every call that acquires a lock. */
 export interface LockOptions extends CallOptions {
-  /** Time after which the call fails with TIMEOUT. By default, `tryLock` and `tryAcquire` have the client's timeout, and the others none. */
+  /**
+   * Time after which the call fails with TIMEOUT. By default, `tryLock` and `tryAcquire` have the client's timeout, and
+   * the others none. A call that gives up withdraws its request; without a response within a second, the request may
+   * stay until its TTL expires.
+   */
   readonly timeoutMs?: number;
   /** If the holder dies, the next waiter gets the lock after this time; 10 s by default. */
   readonly ttlMs?: number;

@@ -28,6 +28,8 @@ export interface ReplicaConfig {
   readonly pendingCommandsMax: number;
   /**
    * A transaction of more bytes enters the log in chunks of this size, and the commands of other clients commit in between.
+   * This applies only if other clients have written within a minute. After 500 ms or half of the call's timeout, the rest
+   * enters at once.
    */
   readonly txnChunkBytes: number;
   /** At most this many queries wait for their read index. */
