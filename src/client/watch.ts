@@ -99,7 +99,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     this.#shape = shape;
   }
 
-  /** Once you have read all delivered events, a new watch from this revision misses nothing. */
+  /** Once you have read all delivered events, a new watch from this revision continues without a gap. */
   get nextRevision(): Revision | undefined {
     this.#stopIfAborted();
     return this.#nextRevision;

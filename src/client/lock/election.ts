@@ -60,10 +60,11 @@ export class Election {
   }
 
   /**
-   * Campaigns, and runs `work` while this process leads. After a lost leadership, it waits for `work` to end, ignores its
-   * result or error, and campaigns again. If `work` ends while this process still leads, it resigns, and returns the
+   * Campaigns, and runs `work` while this process leads. After a lost leadership, it waits for `work` to end, ignores
+   * its result or error, and campaigns again. If `work` ends while this process still leads, it resigns, and returns the
    * result or throws the error. But after a `StoreError` that says that the cluster is unavailable or busy, it resigns,
-   * warns, and campaigns again with backoff. `timeoutMs` limits each campaign.
+   * warns, and campaigns again with backoff. `timeoutMs` limits each campaign. A timeout of `work` while the cluster is
+   * healthy, as in a wait for a lock, ends `lead`.
    *
    * @param value - text that other processes can read, such as an address
    * @throws StoreError ABORTED or CLOSED, but never while `work` is running

@@ -81,7 +81,10 @@ export class LocksClient {
     return new Election(this.#acquirer, this.#channel, name);
   }
 
-  /** A fixed number of shards, at most 4,096, that the running members divide among themselves. */
+  /**
+   * A fixed number of shards, at most 4,096, that the running members divide among themselves. Their keys and locks lie
+   * below `shards/NAME/`, with `/` and `%` of the name percent-encoded.
+   */
   shards(name: string, count: number): Shards {
     checkArguments(arguments, { call: 'shards()', count: 2, advice: 'Pass options to run(work, options).' });
     const host = { channel: this.#channel, kv: this.#kv, acquirer: this.#acquirer };

@@ -209,7 +209,7 @@ export class Transaction {
   /**
    * Adds operations to the writes, such as a command of another state machine or the acknowledgement of a message. If
    * one is rejected, nothing is written and `transact` fails. A later read of a key or document that they write is
-   * refused. A rejected command fails with BAD_REQUEST, and an operation on keys with the error of its direct call.
+   * refused. A rejected command causes BAD_REQUEST, and a rejected operation on keys the error of its direct call.
    */
   do(operations: readonly Operation<unknown>[]): void;
   do(...operations: readonly Operation<unknown>[]): void;

@@ -18,7 +18,9 @@ interface RestartFlags extends DataFlags {
 
 const HELP = `
 The service is an entry of \`services\` in kvorum.yaml. The restart stops with status 1 as soon as a new instance exits or
-is not healthy in time. It needs read and write permission for kv:kvorum/restart/SERVICE/.`;
+is not healthy in time. It needs read and write permission for kv:kvorum/restart/SERVICE/. To get the log of a failed instance,
+it also needs to write cluster:auth and kv:kvorum/restart-logs/. Each host's "up" reads that prefix, and reads and writes
+kv:kvorum/restart/, as the role gateway may. One restart per service runs at a time; Ctrl-C stops it after the current instance.`;
 
 const HOST_ADVICE = 'Each host needs a running `kvorum up`, whose log names a missing permission.';
 

@@ -28,7 +28,11 @@ const STOP_MS = 10_000;
 const EXAMPLE = "locks.shards('tenants', 64)";
 
 export interface ShardOptions {
-  /** ID of this member, unique among the running ones. By default the ID of `service`, or a random one. */
+  /**
+   * ID of this member, unique among the running ones. By default the ID of `service`, or a random one. A process with an
+   * ID that is in use waits one TTL, so that an instance can restart after a crash. It is refused if the earlier
+   * process is still running.
+   */
   readonly id?: string;
   /** The result of `join` or `registry.register`. While it is drained, the member owns nothing, and it stops with it. */
   readonly service?: RegisteredInstance;

@@ -47,7 +47,8 @@ export interface ReplicaConfig {
   readonly queryHeldBytesMax: number;
   /**
    * Time limit in ms for one call of a custom state machine's function, such as a command or a query. All steps of a
-   * generator query together may take ten times as long.
+   * generator query together may take ten times as long. For 10 s after an overrun, requests of that kind get a tenth of
+   * the limit. If the node got less than half the limit in CPU time, the request fails with the retryable TOO_BUSY.
    */
   readonly machineTimeMs: number;
   /**
