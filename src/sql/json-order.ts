@@ -6,7 +6,7 @@
 import { isObject } from '../lib/base/is-object.ts';
 import { comparesOrder, ordersOperand } from './rewrite/mixed-order.ts';
 import { invalidSql } from './statement.ts';
-import { nodesIn, parameterText, replaceNode, type SyntaxNode, type SyntaxTree } from './syntax-tree.ts';
+import { callNode, nodesIn, parameterText, replaceNode, type SyntaxTree } from './syntax-tree.ts';
 
 /** An operator, an expression or a sort key of `json_serialize_plan`, as far as this check reads it. */
 interface PlanNode {
@@ -43,33 +43,20 @@ export function requirePlan(plan: unknown): void {
 }
 
 /**
- * Returns the tree with constants in place of its parameters, since DuckDB serializes no plan with unknown types.
- *
- * @param constants - the expression of `constantFor` for each parameter
+ * Puts constants in place of a tree's parameters, since DuckDB serializes no plan with unknown types. Text becomes a literal,
+ * since it may be a path or a format. Any other value is read from the connection's variable `p1`, `p2` and so on.
  */
-export function withConstants(
-  original: SyntaxTree,
-  values: readonly unknown[],
-  constants: readonly SyntaxNode[],
-): SyntaxTree {
-  const tree = structuredClone(original);
+export function withConstants(tree: SyntaxTree, values: readonly unknown[]): SyntaxTree {
   for (const node of nodesIn(tree).filter((each) => each.class === 'PARAMETER')) {
-    // Text stays, since it may be a path or a format.
     const text = parameterText(node, values);
     const literal = {
       class: 'CONSTANT',
       type: 'VALUE_CONSTANT',
-      literal: { kind: 'STRING', text: text ?? '' },
+      literal: { kind: 'STRING', text: text ?? `p${node.identifier}` },
     };
-    replaceNode(node, (text === undefined ? constants[Number(node.identifier) - 1] : undefined) ?? literal);
+    replaceNode(node, text === undefined ? callNode('getvariable', literal) : literal);
   }
   return tree;
-}
-
-/** Returns SQL for a constant that selects the same functions as a parameter. */
-export function constantFor(value: unknown, type: string): string {
-  if (type.includes('NULL')) return value === null ? 'NULL' : '[]';
-  return `${['number', 'bigint', 'boolean'].includes(typeof value) ? 1 : 'NULL'}::${type}`;
 }
 
 function orderedBy(node: PlanNode): readonly (PlanNode | undefined)[] {

@@ -79,6 +79,7 @@ test.each<[string, ...SqlValue[]]>([
     new Uint8Array(1),
     0.5,
   ],
+  [`SELECT max(${SIZE}), quantile_cont(id, $1), $2 FROM t`, [0.5, 0.75], [Number.NaN, -Infinity]],
   ["SELECT max(json_extract(map, '$.size')) FROM t"],
   ['SELECT max(value) FROM t, json_each(text)'],
   [`SELECT id FROM t ORDER BY ${SIZE}`],
@@ -115,6 +116,10 @@ test.each<[string, unknown, ...SqlValue[]]>([
   [`SELECT arg_max(${SIZE}, id) AS x FROM t`, 10],
   [`SELECT ${SIZE} AS x FROM t ORDER BY id DESC LIMIT 1`, 10],
   ['SELECT count(*) AS x FROM (SUMMARIZE t)', 3],
+  ['SELECT quantile_cont(id, $1) AS x FROM t', [1, 1.5], [0.5, 0.75]],
+  ['SELECT quantile_disc(id, $1::DOUBLE[]) AS x FROM t', [0, 2], [0, 1]],
+  ['SELECT max(COLUMNS($1)) AS x FROM t', 2, ['id']],
+  ['SELECT list_reduce($1, lambda a, b: a + b) + $2 AS x', Infinity, [1, 2], Infinity],
 ])(
   'JSON may be converted, compared for equality, and ordered by another value: %s',
   async (statement, x, ...values) => {

@@ -6,6 +6,7 @@ import { codeBlocks, readPage } from '../manual/pages.ts';
 import { createInstalledProject, pack, putGetAndWatch, readWithDependencies, runIn } from './installed.ts';
 
 const project = join(temporaryDirectory(), 'project');
+const TESTED_DUCKDB: string = JSON.parse(readPage('package.json')).devDependencies['@duckdb/node-api'];
 
 beforeAll(() =>
   createInstalledProject(project, ['pnpm@12.31.0', 'better-auth@1.2.12', '@duckdb/node-api@1.5.6-r.1']),
@@ -16,14 +17,18 @@ test('installed with npm beside old optional peers, the package runs a cluster a
 });
 
 test.each([
-  ['better-auth', "(await import('kvorum/better-auth')).kvorumAdapter(client)"],
-  ['@duckdb/node-api', "await (await import('kvorum/sql')).sql(client, 'SELECT 1')"],
-])('the feature that needs a newer %s says so', async (peer, use) => {
+  ['better-auth', '@latest`.', "(await import('kvorum/better-auth')).kvorumAdapter(client)"],
+  [
+    '@duckdb/node-api',
+    `@${TESTED_DUCKDB}\` in the project that has kvorum.`,
+    "await (await import('kvorum/sql')).sql(client, 'SELECT 1')",
+  ],
+])('the feature that needs a newer %s says so', async (peer, rest, use) => {
   const program = `const client = await (await import('kvorum/testing')).memoryStore();
     try { ${use} } catch (error) { console.log(error.code, error.advice ?? error) }
     await client.close();`;
   expect(await runIn(project, process.execPath, ['--input-type=module', '--eval', program])).toBe(
-    `CONFIG_INVALID Run \`npm install ${peer}@latest\`.`,
+    `CONFIG_INVALID Run \`npm install ${peer}${rest}`,
   );
 });
 
