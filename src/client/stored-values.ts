@@ -3,6 +3,7 @@
 import { types } from 'node:util';
 import { type FieldMap, readFields } from '../core/machine/framework/field.ts';
 import { Fields, parse } from '../core/machine/framework/parse.ts';
+import { markClass } from '../lib/base/across-copies.ts';
 import { type SchemaIssue, StoreError } from '../lib/base/errors.ts';
 import { isObject, isPlain } from '../lib/base/is-object.ts';
 import { attempt, type StandardSchema } from '../lib/codec/standard-schema.ts';
@@ -10,17 +11,24 @@ import { warnOnce } from '../lib/process/warn-once.ts';
 import { mapLeaves } from './collection/plain-objects.ts';
 
 /**
- * The type of a value after it has been stored and read. Plain data, dates, bytes, maps and sets keep their types. An
- * instance of another class keeps only its data fields, or becomes the result of its `toJSON`.
+ * The type of a step's result after it has been stored and read. Plain data, dates, bytes, maps, sets, URLs and `Temporal`
+ * values keep their types. An instance of another class keeps only its data fields, or becomes the object that its `toJSON`
+ * returns. If `toJSON` returns a primitive, the instance keeps only that method.
  */
-export type Stored<Value> = Value extends PlainData | void
+export type Stored<Value> = Value extends
+  | PlainData
+  | URL
+  | { readonly [Symbol.toStringTag]: `Temporal.${string}` }
+  | void
   ? Value extends { toJSON(): { type: 'Buffer' } }
     ? Uint8Array
     : Value
   : Value extends symbol | ((...args: never) => unknown)
     ? undefined
     : Value extends { toJSON(): infer Json }
-      ? Json
+      ? Json extends object
+        ? Json
+        : { toJSON(): Json }
       : Value extends ReadonlyMap<infer Key, infer Item>
         ? Map<Stored<Key>, Stored<Item>>
         : Value extends ReadonlySet<infer Item>
@@ -58,6 +66,30 @@ export type StoredName<Value, Name extends keyof Value> = 0 extends 1 & Value[Na
         : Name
       : Name;
 
+/** Replaces an instance in a step's result of which only the primitive that its `toJSON` returns was stored. */
+export class UnstoredInstance {
+  static {
+    markClass(this, 'UnstoredInstance');
+  }
+
+  readonly #json: unknown;
+
+  constructor(json: unknown) {
+    this.#json = json;
+  }
+
+  toJSON(): unknown {
+    return this.#json;
+  }
+}
+
+interface Readers {
+  /** Whether they have a schema, which gets a `Buffer` where it requires one. */
+  readonly hasSchema: boolean;
+  /** Whether they get this instance of a further class back. */
+  readonly isKept?: (instance: object) => boolean;
+}
+
 const KEPT_CLASSES: ReadonlySet<unknown> = new Set(['Array', 'Date', 'Map', 'Set', 'Uint8Array']);
 
 /**
@@ -65,14 +97,9 @@ const KEPT_CLASSES: ReadonlySet<unknown> = new Set(['Array', 'Date', 'Map', 'Set
  * contain itself.
  *
  * @param what - names the value, such as `the signal "paid"`
- * @param options - `hasSchema`: whether its readers have a schema, which gets a `Buffer` where it requires one
  */
-export function warnIfChanged(
-  what: string,
-  value: unknown,
-  { hasSchema }: { readonly hasSchema: boolean },
-): void {
-  const message = describeChange(what, value, hasSchema);
+export function warnIfChanged(what: string, value: unknown, readers: Readers): void {
+  const message = describeChange(what, value, readers);
   if (message === undefined) return;
   // The steps and list items of a loop differ only in their numbers.
   warnOnce(message, { code: 'KVORUM_VALUE_CHANGED', subject: message.replaceAll(/\d+/g, '') });
@@ -85,12 +112,12 @@ export function warnIfChanged(
  * @throws StoreError BAD_REQUEST
  */
 export function refuseIfChanged(what: string, value: unknown): void {
-  const message = describeChange(what, value, true);
+  const message = describeChange(what, value, { hasSchema: true });
   if (message !== undefined) throw new StoreError('BAD_REQUEST', message, { outcome: 'not-applied' });
 }
 
-function describeChange(what: string, value: unknown, hasSchema: boolean): string | undefined {
-  const change = changeIn(value, hasSchema);
+function describeChange(what: string, value: unknown, readers: Readers): string | undefined {
+  const change = changeIn(value, readers);
   if (change === undefined) return undefined;
   const location = change.path.length === 0 ? 'is' : `has at ${change.path.join('.')}`;
   return `${what} ${location} ${change.kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
@@ -136,7 +163,7 @@ export function mayHaveBytes(text: string): boolean {
 
 function changeIn(
   value: unknown,
-  hasSchema: boolean,
+  readers: Readers,
 ): { readonly path: unknown[]; readonly kind: string } | undefined {
   if (typeof value === 'function' || typeof value === 'symbol')
     return { path: [], kind: `a ${typeof value}` };
@@ -145,7 +172,8 @@ function changeIn(
   if (isPlainObject && typeof value['toJSON'] === 'function') return { path: ['toJSON'], kind: 'a function' };
   if (!isPlainObject) {
     const name: unknown = (value as object).constructor?.name;
-    if (hasSchema && name === 'Buffer') return undefined;
+    if (readers.hasSchema && name === 'Buffer') return undefined;
+    if ((value as object) instanceof UnstoredInstance || readers.isKept?.(value) === true) return undefined;
     if (!KEPT_CLASSES.has(name)) return { path: [], kind: `an instance of ${String(name) || 'a class'}` };
     if (types.isDate(value) || types.isUint8Array(value)) return undefined;
   }
@@ -154,7 +182,7 @@ function changeIn(
   const entries = isPlainObject ? Object.entries(value) : Array.from(value as Iterable<unknown>).entries();
   for (const [name, each] of entries) {
     const change =
-      !isPlainObject && each === undefined ? { path: [], kind: 'undefined' } : changeIn(each, hasSchema);
+      !isPlainObject && each === undefined ? { path: [], kind: 'undefined' } : changeIn(each, readers);
     if (change !== undefined) return { ...change, path: [name, ...change.path] };
   }
   return undefined;

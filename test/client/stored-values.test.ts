@@ -48,9 +48,19 @@ test('the type of a stored value is that of what is read back', () => {
   type Plain = { at: Date; items: { id: number; pair: [string, bigint] }[]; note?: string };
   expectTypeOf<Stored<Plain>>().toEqualTypeOf<Plain>();
   expectTypeOf<Stored<Json>>().toExtend<Json>();
-  expectTypeOf<Stored<{ data: Buffer; url: URL; run(): void }>>().toEqualTypeOf<{
+  expectTypeOf<
+    Stored<{
+      data: Buffer;
+      url: URL;
+      at: Temporal.Instant;
+      price: { cents: number; toJSON(): string };
+      run(): void;
+    }>
+  >().toEqualTypeOf<{
     data: Uint8Array;
-    url: string;
+    url: URL;
+    at: Temporal.Instant;
+    price: { toJSON(): string };
   }>();
   expectTypeOf<keyof Stored<Error & { code: string }>>().toEqualTypeOf<'code'>();
   expectTypeOf<Stored<ArrayBuffer>>().toEqualTypeOf<object>();
@@ -63,12 +73,12 @@ const genericStep = <Result>(
   undo: (result: Result) => void,
 ): Promise<Result> => run.step('a', () => value, { undo: (result) => undo(result) });
 const plainStep = (run: WorkflowRun, value: PlainResult) => run.step('a', (_step) => value);
-const changedStep = (run: WorkflowRun) => run.step('a', async (_step) => new URL('https://example.com'));
+const changedStep = (run: WorkflowRun) => run.step('a', async (_step) => Buffer.from('a'));
 
 test('a step changes the type of its result only if storing does', () => {
   expectTypeOf(genericStep<PlainResult>).returns.resolves.toEqualTypeOf<PlainResult>();
   expectTypeOf(plainStep).returns.resolves.toEqualTypeOf<PlainResult>();
-  expectTypeOf(changedStep).returns.resolves.toEqualTypeOf<string>();
+  expectTypeOf(changedStep).returns.resolves.toEqualTypeOf<Uint8Array>();
 });
 
 test.each([

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import {
   RECEIVE_MAX,
   STEPS_VERSION,
-  STRICT_STEPS_VERSION,
+  LATEST_STEPS_VERSION,
 } from '../../core/machine/features/queue/queue-limits.ts';
 import type {
   RunStart,
@@ -242,7 +242,7 @@ export class QueueWorker implements AsyncDisposable {
       finishMs: JOB_VISIBILITY_TIMEOUT_MS,
       host: hostname(),
       // Without this, a job with steps would stay held back for ever, instead of being dead-lettered.
-      stepsVersion: workflow === undefined ? STEPS_VERSION : STRICT_STEPS_VERSION,
+      stepsVersion: workflow === undefined ? STEPS_VERSION : LATEST_STEPS_VERSION,
       ...(workflow && { workflow }),
       ...(rate && { rate }),
     };

@@ -1,6 +1,7 @@
 import type {
   AttemptReport,
   BegunAttempt,
+  RunIdentity,
 } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -18,14 +19,14 @@ import {
   reportOf,
   storedResult,
 } from './run-decisions.ts';
+import { findUnstoredParts, keptClassOf } from './unstored-parts.ts';
 import type { StepContext, WorkflowStepOptions } from './workflow-run.ts';
 
 /** What an attempt needs of its run. Most actions use neither a transaction nor a key, so those are made on demand. */
 export interface AttemptHost {
   readonly channel: ClusterChannel;
   readonly name: string;
-  /** Whether the run records which parts of a result were not stored. */
-  readonly isStrict: boolean;
+  readonly run: Pick<RunIdentity, 'isStrict' | 'stepsVersion'>;
   readonly options: WorkflowStepOptions<never>;
   readonly makeTransaction: () => Transaction;
   readonly makeKey: () => string;
@@ -141,7 +142,7 @@ export class Attempt {
   }
 
   async #call(action: (step: StepContext) => unknown): Promise<AttemptEnd> {
-    const { makeTransaction, makeKey, name, isStrict } = this.#host;
+    const { makeTransaction, makeKey, name, run } = this.#host;
     const getTransaction = (): Transaction => {
       this.#tx ??= makeTransaction();
       // An action that is still running after its timeout must not add writes.
@@ -171,10 +172,16 @@ export class Attempt {
     }
     try {
       await this.#tx?.completeWrites();
-      const text = this.begun.isUndo
-        ? ''
-        : serialize(`the result of the step ${JSON.stringify(name)}`, result, warnIfChanged);
-      return { kind: 'done', ...storedResult(text, isStrict && !this.begun.isUndo ? result : undefined) };
+      if (this.begun.isUndo) return { kind: 'done', ...storedResult('', undefined) };
+      const keepsTypes = run.stepsVersion !== undefined;
+      const isKept = (part: object): boolean => keepsTypes && keptClassOf(part) !== undefined;
+      const text = serialize(`the result of the step ${JSON.stringify(name)}`, result, (what) =>
+        warnIfChanged(what, result, { hasSchema: false, isKept }),
+      );
+      return {
+        kind: 'done',
+        ...storedResult(text, run.isStrict && findUnstoredParts(result, text, { keepsTypes })),
+      };
     } catch (error) {
       return { kind: 'refused', error };
     }

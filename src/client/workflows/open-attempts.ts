@@ -2,7 +2,7 @@ import type { BegunAttempt } from '../../core/machine/features/queue/workflow/wo
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { Transaction } from '../txn/transaction.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, type AttemptHost } from './attempt.ts';
 import { ConflictLane } from './conflict-lane.ts';
 import type { MadeCall } from './execution.ts';
 import type { WorkflowStepOptions } from './workflow-run.ts';
@@ -13,7 +13,7 @@ interface AttemptsHost {
   readonly retryMs: WorkflowStepOptions<never>['retryMs'];
   /** Aborted when the worker shuts down. */
   readonly closing: AbortSignal;
-  readonly isStrict: boolean;
+  readonly run: AttemptHost['run'];
   readonly makeTransaction: () => Transaction;
   readonly makeKey: (name: string, begun: BegunAttempt) => string;
   readonly onEnd: () => void;
@@ -61,12 +61,12 @@ export class OpenAttempts {
     action: MadeCall['action'],
     reason: Error = STOPPED,
   ): void {
-    const { channel, retryMs, closing, isStrict, makeTransaction, makeKey, onEnd } = this.#host;
+    const { channel, retryMs, closing, run, makeTransaction, makeKey, onEnd } = this.#host;
     const { record: { name = '' } = {}, options = {} } = call ?? {};
     const attempt: Attempt = new Attempt(begun, {
       channel,
       name,
-      isStrict,
+      run,
       options: { ...options, retryMs: options.retryMs ?? retryMs },
       makeTransaction,
       makeKey: () => makeKey(name, begun),

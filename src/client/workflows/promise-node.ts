@@ -19,6 +19,8 @@ export interface PromiseNode {
   effectAt?: number;
   /** Known only for a combinator's result, and for the entrants of one that is rejected. */
   isRejected?: boolean;
+  /** Whether the promise is the result of `Promise.race` or `any`, and not of `run.race`. */
+  isUndeclaredRace?: boolean;
   /** Exists once the demand for this promise, or for one that it depends on, has been computed. */
   tally?: Tally;
   /** Called when the computed demand for the promise may have changed. */
@@ -56,6 +58,10 @@ interface Tally extends Record<Demand, number> {
   readonly incoming: Edge[];
   /** The latest turn that has begun a race which the value has lost, directly or through other promises. */
   lostRaceOf: number;
+  /** Set once the value leads to an undeclared race, directly or through other promises. */
+  isRaced?: true;
+  /** Set once it leads there through the handler's code. */
+  isRacedBehindCode?: true;
 }
 
 /** Records that a promise depends on another one. */
@@ -124,6 +130,11 @@ export function demandOf(root: PromiseNode): Demand {
     if (own !== 'abandoned') target.incoming.push(edge);
     const lostRaceOf = own === 'abandoned' ? edge.racedIn : own === undefined ? target.lostRaceOf : undefined;
     tally.lostRaceOf = Math.max(tally.lostRaceOf, lostRaceOf ?? -1);
+    const leadsToRace = own === undefined && target.isRaced === true;
+    if (leadsToRace || (edge.kind === 'combinator' && edge.to.isUndeclaredRace === true))
+      tally.isRaced = true;
+    if (leadsToRace && (edge.kind === 'code' || target.isRacedBehindCode === true))
+      tally.isRacedBehindCode = true;
   }
   return talliedDemandOf(root);
 }

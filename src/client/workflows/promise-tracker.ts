@@ -220,6 +220,7 @@ export class PromiseTracker {
     const node = this.track(result);
     const hidden = new Set<unknown>();
     let canWin = name === 'race' || name === 'any';
+    node.isUndeclaredRace = canWin;
     for (const entrant of entrants) {
       const from = entrant instanceof Promise ? nodeOf(entrant) : undefined;
       // No entrant wins a race against a settled one that is listed before it.

@@ -16,6 +16,8 @@ export class SignalWaits {
    * The turn is valid only if none of them had an outcome before it.
    */
   polled: readonly number[] = [];
+  /** Describes the first undeclared race that has had an open wait behind the handler's code. */
+  undeclaredRace: string | undefined;
   /** By call number. */
   readonly #open = new Map<number, SignalWait>();
   /** The open waits that the handler awaits. */
@@ -55,6 +57,7 @@ export class SignalWaits {
       const isNeeded = demandOf(wait.promise) === 'needed';
       const isPolled = hasLostRaceOf(wait.promise, turn);
       const isNew = wait.turn === turn;
+      if (wait.promise.tally?.isRacedBehindCode === true) this.undeclaredRace ??= undeclaredRaceMessage(wait);
       if (isNeeded) this.#listening.set(call, wait);
       else this.#listening.delete(call);
       if (isPolled && !isNew) polled.push(call);
@@ -109,6 +112,13 @@ export class SignalWaits {
         );
     }
   }
+}
+
+function undeclaredRaceMessage({ signals }: SignalWait): string {
+  return (
+    `an entrant of Promise.race or Promise.any has code after its wait for ${JSON.stringify(signals[0])}, which never runs if the ` +
+    'entrant loses: to abandon that code, use run.race. To keep listening, write `void wait.then(…)`, and race the wait itself'
+  );
 }
 
 /** Says why a handler cannot wait for a signal twice at once. */

@@ -76,8 +76,7 @@ export class UndoPlan {
     const seen = this.#seen.get(call);
     const read = seen === undefined && output !== undefined ? output.read : fromTypedJson;
     const result = read(bytesText(seen ?? value));
-    this.execution.guardResult({ call, ...(unstored && { unstored }) }, result);
-    return options?.undo?.(result, step);
+    return options?.undo?.(this.execution.guardResult({ call, ...(unstored && { unstored }) }, result), step);
   }
 
   /** Advances to the following undo once the last attempt at the current one is recorded. */

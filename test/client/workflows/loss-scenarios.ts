@@ -19,7 +19,7 @@ export function testLostRaces(site: Site): void {
         await run.waitFor('go', { timeoutMs: Infinity }).then(() => run.step('never', trial.did('never')));
       };
       const pause = run.sleep('pause', 1);
-      await Promise.race([pause.then(() => run.step('first', () => 1)).then(slow), pause]);
+      await run.race([pause.then(() => run.step('first', () => 1)).then(slow), pause]);
       await send(run, trial, 'go');
       await run.sleep('later', 5);
       return run.waitFor('go');
@@ -99,10 +99,48 @@ export function testLostRaces(site: Site): void {
   test('a handler that only depends on a callback of a lost wait is refused', async () => {
     const t = await play(site, async (run) => {
       const { promise, resolve } = Promise.withResolvers();
-      await Promise.race([run.waitFor('go').then(resolve), run.sleep('timer', 0)]);
+      await run.race([run.waitFor('go').then(resolve), run.sleep('timer', 0)]);
       await promise;
     });
     await t.refused(/only if you await it again/);
+  });
+
+  test.for<[string, (run: Run, pause: Promise<void>) => Promise<unknown>]>([
+    ['then', (run) => run.waitFor('go').then(() => 1)],
+    ['a function that waits after it has lost', async (run, pause) => [await pause, await run.waitFor('go')]],
+    ['a function that uses run.race', async (run) => [await run.race([run.waitFor('go')])]],
+    ['then, inside run.race', (run) => run.race([run.waitFor('go').then(() => 1)])],
+    ['then, inside Promise.all', (run) => Promise.all([run.waitFor('go').then(() => 1)])],
+  ])('Promise.race refuses a wait behind %s, and run.race continues the run', async ([, entrant]) => {
+    const handlerOf =
+      (race: (run: Run, entrants: Promise<unknown>[]) => Promise<unknown>): Handler =>
+      async (run, { did }) => {
+        const pause = run.sleep('pause', 0);
+        await race(run, [entrant(run, pause), pause]);
+        await run.step('ship', did('ship'));
+      };
+    const t = await play(
+      site,
+      handlerOf((_, entrants) => Promise.race(entrants)),
+    );
+    await t.refused(/wait for "go".*use run\.race.*race the wait itself/, []);
+    await t.deploy(handlerOf((run, entrants) => run.race(entrants)));
+    await t.flow.retry(t.id);
+    await t.is('completed', ['ship']);
+  });
+
+  test('Promise.race accepts code after a sleep, a step, or a wait that is no longer open or awaited', async () => {
+    const t = await play(site, async (run, trial) => {
+      await send(run, trial, 'go');
+      const go = run.waitFor('go');
+      await go;
+      const polling = async () => [
+        await run.race([run.waitFor('stop'), false]),
+        await run.step('a', () => 1),
+      ];
+      return Promise.race([go.then(polling), run.sleep('timer', 60_000).then(() => 'timer')]);
+    });
+    expect(await t.flow.result(t.id)).toEqual([false, 1]);
   });
 
   test.for(['correct', 'drop'])('a rejected signal is kept until a retry: %s', async (repair) => {
@@ -147,7 +185,7 @@ export function testPolledWaits(site: Site): void {
     const t = await play(site, async (run, trial) => {
       const [stop] = await open(run);
       for (const month of [0, 1, 2]) {
-        if (await poll(stop!)) return 'stopped';
+        if (await run.race([stop, false])) return 'stopped';
         await run.step(`bill-${month}`, trial.did(month));
         if (month === 1) await send(run, trial, 'stop');
       }
@@ -227,7 +265,7 @@ export function testSignalsInAll(site: Site): void {
         await sent;
         const [got, failed] = [entrant(run, sent), fail(run)];
         const end = isRaced
-          ? Promise.race([Promise.all([got, run.waitFor('packed')]), failed])
+          ? run.race([Promise.all([got, run.waitFor('packed')]), failed])
           : Promise.all([got, failed]);
         await end.catch(() => undefined);
         return run.waitFor('go');
@@ -236,11 +274,11 @@ export function testSignalsInAll(site: Site): void {
     }
   });
 
-  test.for(['race', 'all'])('a signal that makes Promise.%s fail is consumed', async (name) => {
+  test.for(['race', 'all'])('a signal that makes %s fail is consumed', async (name) => {
     const t = await play(site, async (run, trial) => {
       await send(run, trial, 'stop');
       const entrants = [run.waitFor('stop').then(decline), run.waitFor('go')];
-      await (name === 'race' ? Promise.race(entrants) : Promise.all(entrants)).catch(() => undefined);
+      await (name === 'race' ? run.race(entrants) : Promise.all(entrants)).catch(() => undefined);
       return (await run.waitFor('stop', { timeoutMs: 0 })) ?? 'consumed';
     });
     expect(await t.flow.result(t.id)).toBe('consumed');
@@ -316,11 +354,24 @@ class Account {
   }
 }
 
+class Decimal {
+  readonly #value = 15;
+  valueOf(): number {
+    return this.#value;
+  }
+  toJSON(): string {
+    return String(this.#value);
+  }
+}
+
 export function testUnstoredResults(site: Site): void {
   test.for<[string, () => unknown, (result: any) => unknown]>([
     ['error.message', () => ({ error: new Error('no') }), ({ error }) => error.message],
     ['1.cents', () => [0, new Account()], (list) => list[1].cents],
     ['1.cents', () => new Map([['ann', new Account()]]), (map) => map.get('ann').cents],
+    ['price.Symbol.toPrimitive', () => ({ price: new Decimal() }), ({ price }) => price + 5],
+    ['valueOf', () => new Decimal(), (price) => price.valueOf()],
+    ['0.valueOf', () => new Set([new Decimal()]), (prices) => structuredClone(prices)],
     ['toString', () => Buffer.from('text'), (bytes) => bytes.toString()],
     ['count', () => Object.assign([], { count: 3 }), (rows) => rows.count],
     ['next', () => ({ next: () => 1 }), (page) => page.next?.()],
@@ -349,6 +400,36 @@ export function testUnstoredResults(site: Site): void {
       return [none === undefined, again.id, again.missing ?? 'missing', { ...account }];
     });
     expect(await t.flow.result(t.id)).toEqual([true, 1, 'missing', { id: 1, cents: 9 }]);
+  });
+
+  test('an instance that is stored as a primitive can be serialized and passed on', async () => {
+    const handler: Handler = async (run, { child }) => {
+      const result = await run.step('load', () => ({ price: new Decimal() }));
+      const again = await run.step('pass', () => result.price);
+      return [JSON.stringify(result), again, await run.child('c', child, result)];
+    };
+    const t = await play(site, handler, { child: (_run, _trial, input) => input });
+    expect(await t.flow.result(t.id)).toEqual(['{"price":"15"}', '15', { price: '15' }]);
+  });
+
+  test('keys that are stored as the same text become one, and the others keep their types', async () => {
+    const t = await play(site, async (run) => {
+      const urls = () => ['a', 'a', 'b'].map((host) => new URL(`http://${host}`));
+      const set = await run.step('load', () => new Set([...urls(), 'text']));
+      return Array.from(set, (each) => (each instanceof URL ? each.host : each));
+    });
+    expect(await t.flow.result(t.id)).toEqual(['a', 'b', 'text']);
+  });
+
+  test("an undo gets a step's URL, and a parent gets a child's as text", async () => {
+    const handler: Handler = async (run, { child, calls }) => {
+      await run.step('load', () => new URL('http://a.test'), { undo: (url) => calls.push(url.host) });
+      const url = await run.child('c', child, {});
+      await run.step('note', () => calls.push(url));
+      throw run.giveUp('no');
+    };
+    const t = await play(site, handler, { child: () => new URL('http://b.test') });
+    await t.is('gave-up', ['http://b.test/', 'a.test']);
   });
 
   test('a later action cannot read it, and a retry without the read repeats no finished step', async () => {

@@ -23,6 +23,13 @@ const ENTRANTS = {
       ])
     )[0],
 } satisfies Record<string, Entrant>;
+/** The entrants that have no code after their wait. */
+const BARE: readonly string[] = ['direct', 'caught', 'returned'];
+const RACES = {
+  race: (_, entrants) => Promise.race(entrants),
+  any: (_, entrants) => Promise.any(entrants),
+  declared: (run, entrants) => run.race(entrants),
+} satisfies Record<string, (run: Run, entrants: Promise<unknown>[]) => Promise<unknown>>;
 
 /** Ways to use a step, and whether its failure is then handled. */
 const USES = {
@@ -41,7 +48,7 @@ const USES = {
 const keyOf = <Key extends string>(table: Record<Key, unknown>) =>
   fc.constantFrom(...(Object.keys(table) as Key[]));
 const name = fc.constantFrom('go', 'stop');
-const race = fc.constantFrom('race', 'any');
+const race = fc.constantFrom('race', 'any', 'declared', 'declared', 'declared', 'declared');
 const statement = fc.oneof(
   { weight: 5, arbitrary: fc.record({ op: fc.constant('send'), name }) },
   { weight: 6, arbitrary: fc.record({ op: fc.constant('race'), name, race, entrant: keyOf(ENTRANTS) }) },
@@ -62,13 +69,19 @@ function model(program: readonly Statement[], early: readonly string[]) {
   );
   const raced = new Map<string, number | undefined>();
   const [seen, actions]: [unknown[], number[]] = [[], []];
+  const hidden = new Map<string, boolean>();
   let isLost = false;
   for (const [at, each] of program.entries()) {
     const queue = ('name' in each && queues.get(each.name)) || [];
     if (each.op === 'send') queue.push(at);
     if (each.op === 'poll') seen.push(queue.shift() ?? 'timer');
     if (each.op === 'race' || each.op === 'open') raced.set(each.name, undefined);
+    if (each.op === 'race' || each.op === 'open')
+      hidden.set(each.name, each.op === 'race' && !BARE.includes(each.entrant));
     if ((each.op === 'race' || each.op === 'again' || each.op === 'peek') && raced.has(each.name)) {
+      const isOpen = raced.get(each.name) === undefined;
+      if (isOpen && hidden.get(each.name) && each.race !== 'declared')
+        return { actions, end: 'use run.race' };
       raced.set(each.name, raced.get(each.name) ?? queue.shift());
       seen.push(raced.get(each.name) ?? 'timer');
     }
@@ -103,13 +116,13 @@ async function handle(
     if (each.op === 'race') raced.set(each.name, ENTRANTS[each.entrant](run, each.name));
     if ((each.op === 'race' || each.op === 'again') && raced.has(each.name)) {
       const entrants = [raced.get(each.name)!, run.sleep('timer', 0).then(() => 'timer')];
-      seen.push(await (each.race === 'race' ? Promise.race(entrants) : Promise.any(entrants)));
+      seen.push(await RACES[each.race](run, entrants));
     }
     if (each.op === 'open') raced.set(each.name, run.waitFor(each.name));
     if (each.op === 'peek' && raced.has(each.name)) {
       await run.step(`before-${at}`, () => undefined);
       const entrants = [raced.get(each.name)!, Promise.resolve('timer')];
-      seen.push(await (each.race === 'race' ? Promise.race(entrants) : Promise.any(entrants)));
+      seen.push(await RACES[each.race](run, entrants));
     }
     if (each.op === 'step')
       await USES[each.use][1](() => step(() => each.fails && Promise.reject(new Declined('no'))), later);
@@ -139,7 +152,7 @@ test('runs with races, polls, early signals and unawaited steps equal the model'
       const end = await t.flow.result(t.id).then(
         async (seen) => ({ seen, unread: (await t.flow.getRun(t.id))?.unreadSignals }),
         (error: Error) =>
-          /was not stored|nothing awaits or catches/.exec(error.message)?.[0] ?? error.message,
+          /was not stored|use run\.race|nothing awaits or catches/.exec(error.message)?.[0] ?? error.message,
       );
       expect({ actions: t.calls, end }).toEqual(model(program, early));
     } finally {
@@ -147,4 +160,66 @@ test('runs with races, polls, early signals and unawaited steps equal the model'
     }
   });
   await fc.assert(property, { numRuns: 25 });
+});
+
+const NOW = Temporal.ZonedDateTime.from('2030-03-31T02:30:00.000000001-04:00[America/New_York][u-ca=hebrew]');
+const { result: stepResult } = fc.letrec<{ result: unknown }>((tie) => {
+  const instance = fc.constantFrom<() => unknown>(
+    () => new URL('https://ann@example.org/a?b=c#d'),
+    () => NOW,
+    () => NOW.toInstant(),
+    () => NOW.toPlainDate(),
+    () => NOW.toPlainTime(),
+    () => NOW.toPlainDateTime(),
+    () => NOW.toPlainDate().toPlainYearMonth(),
+    () => NOW.toPlainDate().toPlainMonthDay(),
+    () => Temporal.Duration.from({ hours: -36, milliseconds: -1_500 }),
+  );
+  const leaf = fc.oneof(
+    instance.map((make) => make()),
+    fc.constantFrom('text', 1, 1n, null, new Date(0)),
+  );
+  const keys = fc.uniqueArray(leaf, { maxLength: 3, selector: String });
+  return {
+    result: fc.oneof(
+      { maxDepth: 2 },
+      leaf,
+      fc.array(tie('result'), { maxLength: 3 }),
+      fc.dictionary(fc.constantFrom('a', '0', '$date', '__proto__'), tie('result'), {
+        noNullPrototype: true,
+      }),
+      keys.map((items) => new Set(items)),
+      fc.tuple(keys, tie('result')).map(([items, value]) => new Map(items.map((key) => [key, value]))),
+    ),
+  };
+});
+
+/** Describes a value with its types, which `toEqual` cannot see in Temporal's values. */
+function describeValue(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
+  if (Array.isArray(value)) return value.map(describeValue);
+  const kind = Object.prototype.toString.call(value);
+  if (value instanceof Temporal.Duration) return [kind, value.hours, value.seconds, value.milliseconds];
+  if ('toJSON' in value) return [kind, JSON.stringify(value)];
+  return [
+    kind,
+    (value instanceof Map || value instanceof Set ? [...value] : Object.entries(value)).map(describeValue),
+  ];
+}
+
+test('URLs and Temporal values come back from a step as they were, without a warning', async () => {
+  const warnings = captureWarnings();
+  const channel = inMemory();
+  const property = fc.property(stepResult, async (result) => {
+    const t = new Trial(channel, async (run) => describeValue(await run.step('load', () => result)));
+    try {
+      await t.start();
+      await t.deploy();
+      expect(await t.flow.result(t.id)).toEqual(describeValue(result));
+    } finally {
+      await t.close();
+    }
+  });
+  await fc.assert(property, { numRuns: 15 });
+  expect(warnings).toEqual([]);
 });

@@ -149,6 +149,7 @@ async function evaluate(node: Node, run: Run, path: string, t: Trial, provider: 
   };
   const undo = (result: unknown, step: StepContext) => provider.undo(id, node, result, step.idempotencyKey);
   const all = () => of.map((each) => sub(each));
+  const hasSignal = nodesOf(node).some((each) => each.op === 'signal');
   const cases: Record<string, () => unknown> = {
     step: () => {
       const options = { ...LIMITS[reply], pivot: node.pivot, undo: node.hasUndo ? undo : undefined };
@@ -161,8 +162,8 @@ async function evaluate(node: Node, run: Run, path: string, t: Trial, provider: 
     throw: () => Promise.reject(new Error(id)),
     seq: () => inTurn(of),
     all: () => Promise.all(all()),
-    race: () => Promise.race(all()),
-    any: () => Promise.any(all()),
+    race: () => (hasSignal ? run.race(all()) : Promise.race(all())),
+    any: () => (hasSignal ? run.race(all()) : Promise.any(all())),
     allSettled: async () => (await Promise.allSettled(all())).map(({ status }) => status),
     catch: () => sub(first).catch(() => inTurn(of.slice(1))),
     rethrow: () => sub(first).catch((error) => sub(second).then(() => Promise.reject(error))),
@@ -180,7 +181,7 @@ async function evaluate(node: Node, run: Run, path: string, t: Trial, provider: 
     detach: () => (void sub(first), sub(second)),
     loop: async () => [await inTurn(of, '.0'), await inTurn(of, '.1')],
     branch: async () =>
-      sub(second, `.${await Promise.race([sub(first).then(() => 'x'), run.sleep(name, 2).then(() => 'y')])}`),
+      sub(second, `.${await run.race([sub(first).then(() => 'x'), run.sleep(name, 2).then(() => 'y')])}`),
     pool: async () => {
       const queue = [...of];
       const work = async () => {
@@ -237,7 +238,7 @@ async function simulate(channel: ClusterChannel, program: Node, { events, rewind
     const path = { state: root.state, result: root.result, effects: [...provider.effects.keys()].sort() };
     const count = boundaries;
     for (const { reason = '' } of isUnguarded ? [] : runs.values())
-      expect(reason).not.toMatch(/run\.version|`run`|is still open/);
+      expect(reason).not.toMatch(/run\.version|`run`|run\.race|is still open/);
     isQuiet = true;
     provider.isHealed = true;
     provider.isRewound = rewind !== undefined;

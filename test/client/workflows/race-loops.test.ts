@@ -17,7 +17,7 @@ test.for<[string, Entrant]>([
   ['a new async function', async (run) => [await run.waitFor('stop')]],
 ])('a recursive handler that races %s against each step takes linear CPU time', async ([, entrant]) => {
   const race = async (run: Run, stop: Promise<unknown>, at: number): Promise<unknown> => {
-    await Promise.race([entrant(run, stop), run.step(`${at}`, () => at)]);
+    await run.race([entrant(run, stop), run.step(`${at}`, () => at)]);
     return race(run, stop, at + 1);
   };
   const code = {

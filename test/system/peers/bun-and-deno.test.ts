@@ -36,7 +36,7 @@ const client = connect(endpoints);
 const flow = client.workflow(defineWorkflow(name, { signals: { go: true } }));
 flow.work(async (_, run) => {
   const [first, second] = await Promise.all([run.step('a', async () => 1), run.step('b', () => 2), run.sleep('t', 5)]);
-  await Promise.race([run.waitFor('go').then(() => 'lost'), Promise.all([])]);
+  await run.race([run.waitFor('go').then(() => 'lost'), Promise.all([])]);
   await run.sleep('pause', 5);
   await run.waitFor('go');
   return run.step('sum', () => first + second);

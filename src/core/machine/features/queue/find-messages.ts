@@ -7,6 +7,7 @@ import { lengthPrefixed } from '../../framework/length-prefixed.ts';
 import {
   deduplicationPrefix,
   getMessage,
+  heldRunsIndex,
   groupKey,
   INDEX_PREFIXES,
   keyOf,
@@ -94,11 +95,11 @@ export function heldRuns(
   {
     from,
     upTo,
-    isStrict = false,
-  }: { readonly from: number; readonly upTo: number; readonly isStrict?: boolean },
+    stepsVersion,
+  }: { readonly from: number; readonly upTo: number; readonly stepsVersion?: number | undefined },
   max: number,
 ): readonly MessageRecord[] {
-  const list = isStrict ? 'F' : 'E';
+  const list = heldRunsIndex(stepsVersion);
   const keys = records.range(keyOf(list, queue, from), keyOf(list, queue, upTo + 1), { limit: max });
   const ids = Array.from(keys, ([key]) => fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
   return ids.flatMap((id) => getMessage(records, queue, id) ?? []);

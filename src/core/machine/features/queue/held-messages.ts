@@ -14,7 +14,7 @@ import { WAITERS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
 import type { MessageRecord } from './queue-records.ts';
 import { wake } from './queue-waiters.ts';
-import { takesStrictRuns } from './workflow/deliver-run.ts';
+import { stepsVersionsOf } from './workflow/deliver-run.ts';
 
 /** Notes that a queue has held messages back, and wakes all consumers, since any of them may be able to take those. */
 export function announceHeld(records: Records, queue: string, at: At): readonly MachineEvent[] {
@@ -35,11 +35,11 @@ export function releaseRuns(records: Records, request: DeliveryRequest, at: At):
   const { queue, max, workflow, holdsNewRuns } = request;
   if (workflow === undefined) return [];
   const versions = { from: Number(holdsNewRuns), upTo: workflow.version };
-  // Strict runs have their own index. Otherwise a worker that cannot take them would release and hold them endlessly.
-  const strict = takesStrictRuns(request, at)
-    ? heldRuns(records, queue, { ...versions, isStrict: true }, max)
-    : [];
-  const held = [...heldRuns(records, queue, versions, max), ...strict].slice(0, max);
+  // Each `stepsVersion` has its own index. Otherwise a worker that cannot take a run would release and hold it endlessly.
+  const known = stepsVersionsOf(request, at);
+  const held = [undefined, ...known]
+    .flatMap((stepsVersion) => heldRuns(records, queue, { ...versions, stepsVersion }, max))
+    .slice(0, max);
   return held.flatMap((each) => release(records, each, at));
 }
 

@@ -93,3 +93,5 @@ export const LISTED_CALLS_MAX = 100;
 export const STEPS_VERSION = 14;
 /** The `stepsVersion` of a strict run (see `RunIdentity.isStrict`), and of the workers that can replay one. */
 export const STRICT_STEPS_VERSION = 23;
+/** The `stepsVersion` of a run that begins now (see `RunIdentity.stepsVersion`), and of the workers that can replay one. */
+export const LATEST_STEPS_VERSION = 24;

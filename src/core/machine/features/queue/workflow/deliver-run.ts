@@ -4,7 +4,12 @@ import { present } from '../../../../../lib/base/assert.ts';
 import type { Records } from '../../../../records/records.ts';
 import type { At } from '../../../framework/machine.ts';
 import { SINCE } from '../../../framework/since.ts';
-import { ATTEMPTS_MAX, STRICT_STEPS_VERSION, WORKER_LOSSES_MAX } from '../queue-limits.ts';
+import {
+  ATTEMPTS_MAX,
+  LATEST_STEPS_VERSION,
+  STRICT_STEPS_VERSION,
+  WORKER_LOSSES_MAX,
+} from '../queue-limits.ts';
 import type { MessageRecord } from '../queue-records.ts';
 import type { QueueReceive } from '../queue-types.ts';
 import { loseAttempts } from './run-attempts.ts';
@@ -34,9 +39,12 @@ export function adoptMessage(
   return asRun(message);
 }
 
-/** Whether a worker can replay strict runs, and the cluster can record them. */
-export function takesStrictRuns({ stepsVersion = 0 }: QueueReceive, at: At): boolean {
-  return stepsVersion >= STRICT_STEPS_VERSION && at.clusterVersion >= SINCE.strictRuns;
+/** Returns the `stepsVersion`s of strict runs that a worker can replay, and the cluster can record. */
+export function stepsVersionsOf({ stepsVersion = 0 }: QueueReceive, at: At): readonly number[] {
+  if (stepsVersion < STRICT_STEPS_VERSION || at.clusterVersion < SINCE.strictRuns) return [];
+  if (stepsVersion < LATEST_STEPS_VERSION || at.clusterVersion < SINCE.declaredRaces)
+    return [STRICT_STEPS_VERSION];
+  return [STRICT_STEPS_VERSION, LATEST_STEPS_VERSION];
 }
 
 /** Returns what a worker must know about the run that it has just received. */
@@ -49,9 +57,12 @@ export function deliverRun(
   const { wallMs } = at;
   const run = present(StoredWorkflow.open(records, message), 'a run has its head');
   // Any worker may take a run that has nothing to replay, so the one that records the first turn decides its rules.
-  const isStrict = takesStrictRuns(request, at) || undefined;
-  if (run.head.turns === 0 && run.head.isStrict !== isStrict) {
+  const known = stepsVersionsOf(request, at);
+  const isStrict = known.length > 0 || undefined;
+  const stepsVersion = known.find((each) => each > STRICT_STEPS_VERSION);
+  if (run.head.turns === 0 && (run.head.isStrict !== isStrict || run.head.stepsVersion !== stepsVersion)) {
     run.head.isStrict = isStrict;
+    run.head.stepsVersion = stepsVersion;
     run.save();
   }
   if (request.holdsNewRuns && message.notes?.isChild === true && message.notes.workflowVersion === 0) {

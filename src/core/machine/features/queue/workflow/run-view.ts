@@ -61,7 +61,15 @@ export function isIdle(run: Run, view: RunView): boolean {
   return view.turns > 0 && view.next === undefined && (view.reopens ?? []).length === 0;
 }
 
-export function identityOf({ seed, restarts, epoch, turns, version, isStrict }: RunHead): RunIdentity {
+export function identityOf({
+  seed,
+  restarts,
+  epoch,
+  turns,
+  version,
+  isStrict,
+  stepsVersion,
+}: RunHead): RunIdentity {
   return {
     seed,
     restarts,
@@ -69,6 +77,7 @@ export function identityOf({ seed, restarts, epoch, turns, version, isStrict }: 
     turns,
     ...(version !== undefined && { version }),
     ...(isStrict && { isStrict }),
+    ...(stepsVersion !== undefined && { stepsVersion }),
   };
 }
 
