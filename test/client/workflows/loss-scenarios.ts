@@ -110,7 +110,10 @@ export function testLostRaces(site: Site): void {
     ['a function that waits after it has lost', async (run, pause) => [await pause, await run.waitFor('go')]],
     ['a function that uses run.race', async (run) => [await run.race([run.waitFor('go')])]],
     ['then, inside run.race', (run) => run.race([run.waitFor('go').then(() => 1)])],
-    ['then, inside Promise.all', (run) => Promise.all([run.waitFor('go').then(() => 1)])],
+    [
+      'then, inside Promise.all',
+      (run) => Promise.all([run.waitFor('go').then(() => 1), run.sleep('nap', 0)]),
+    ],
   ])('Promise.race refuses a wait behind %s, and run.race continues the run', async ([, entrant]) => {
     const handlerOf =
       (race: (run: Run, entrants: Promise<unknown>[]) => Promise<unknown>): Handler =>

@@ -70,7 +70,10 @@ test.for([
     await upgradeAllAtOnce(cluster);
     await using unchanged = deploy(current, cluster.endpoints, undeclared);
     const warning = { reason: expect.stringContaining('use run.race') };
-    expect(await unchanged.check()).toMatchObject({ stopped: [], warnings: Array(warned).fill(warning) });
+    expect(await unchanged.check()).toMatchObject({
+      stopped: [],
+      warnings: Array.from({ length: warned }, () => warning),
+    });
     expect(await unchanged.finish('unchanged')).toBe(result);
     await unchanged.flow.start({}, { id: 'refused' });
     {
