@@ -3,7 +3,7 @@ import { bytesOf } from '../lib/base/bytes-of.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { describeType } from '../lib/base/require-argument.ts';
 
-/** Bytes, or a string that is encoded as UTF-8. */
+/** Bytes, or a string that is encoded as UTF-8. Another typed array stands for its raw memory. */
 export type Bytes = string | Uint8Array;
 
 /**

@@ -191,7 +191,10 @@ export class Transaction {
     return view;
   }
 
-  /** Sets a key when the transaction commits. */
+  /**
+   * Sets a key when the transaction commits. If you write one key several times, the key ends up as if the writes had run in
+   * order. The transaction fails if the `fence` of any of them is lost.
+   */
   put(key: Bytes, value: Bytes, options: Omit<PutOptions, keyof CallOptions | 'previous'> = {}): void {
     options = readOptions(arguments, { call: 'put()', at: 2, known: PUT_FIELDS });
     this.#write(key, op.put(key, value, options).request, copyRequest(value));

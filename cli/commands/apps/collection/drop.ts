@@ -14,7 +14,7 @@ interface DropFlags extends DataFlags, ConfirmFlags {
 }
 
 const HELP = `
-Dropping needs the permission --own on the collection. Its migration ledger is dropped too, and its quota stays.
+Dropping needs the permission --own on the collection. Its migration ledger is dropped too if you may read it, and its quota stays.
 A deployment that still defines the collection or the index creates it again, so stop or update such deployments first.`;
 
 /** Adds `kvorum collection drop`. */

@@ -31,7 +31,7 @@ export function addLockHoldCommand(parent: Command): void {
     [
       'npx kvorum lock backup -- ./backup.sh',
       'npx kvorum lock backup --wait 10s -- ./backup.sh   # gives up after 10 seconds',
-      'npx kvorum lock backup --wait 0s -- ./backup.sh    # exits at once if the lock is held',
+      'npx kvorum lock backup --wait 0s -- ./backup.sh    # exits with 1 if the lock is held',
       'npx kvorum lock builds --permits 3 -- make         # at most three run at once',
     ],
     { isDefault: true },
