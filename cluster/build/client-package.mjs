@@ -1,6 +1,7 @@
 /** Completes the package `kvorum-client` around its bundle: the manifest, the types and the licence. */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { minifySync } from 'rolldown/utils';
 
 const WORKSPACE = join(import.meta.dirname, 'client');
 /** Matches a statement of src/index.ts, or of its declarations, that exports a part of the server. */
@@ -21,6 +22,18 @@ export const WITHOUT_SERVER = {
   load: {
     filter: { id: /[\\/]src[\\/]index\.ts$/ },
     handler: (id) => readWithoutServer(id),
+  },
+};
+
+/** Minifies the chunk that contains `typebox`, to less than half its size. */
+export const MINIFIED_TYPEBOX = {
+  name: 'minified-typebox',
+  renderChunk: {
+    order: 'post',
+    handler: (code, { fileName, moduleIds }) =>
+      moduleIds.some((id) => /[\\/]node_modules[\\/]typebox[\\/]/.test(id))
+        ? minifySync(fileName, code, { mangle: { toplevel: true } }).code
+        : undefined,
   },
 };
 

@@ -1,8 +1,8 @@
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { pointerTo } from '../../lib/schema/json-pointer.ts';
 import { ERRORS_MAX } from '../shared/input-validator.ts';
-import { pointerTo } from '../shared/json-pointer.ts';
 import { type ProblemCode, PROBLEMS } from '../shared/problem-codes.ts';
 import { Problem, problemOf } from '../shared/problem.ts';
 

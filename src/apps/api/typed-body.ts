@@ -3,8 +3,8 @@
 import type { IncomingMessage } from 'node:http';
 import { isObject } from '../../lib/base/is-object.ts';
 import { findRoundedInteger } from '../../lib/codec/exact-json.ts';
+import { pointerTo } from '../../lib/schema/json-pointer.ts';
 import { invalidBodyField } from '../shared/input-validator.ts';
-import { pointerTo } from '../shared/json-pointer.ts';
 import { parseBody } from '../shared/read-body.ts';
 import type { ApiLimits } from './api-limits.ts';
 

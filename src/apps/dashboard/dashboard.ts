@@ -110,7 +110,7 @@ export class Dashboard {
     const { view, leave } = this.#viewers.enter(access);
     try {
       const user = 'user' in access ? access.user : 'dashboard';
-      const result = await performAction(action, { client: view.client, guide: this.#guide, user });
+      const result = await performAction(action, { client: view.client, user });
       response
         .writeHead(200, { ...PAGE_HEADERS, 'content-type': 'application/json' })
         .end(JSON.stringify(result));

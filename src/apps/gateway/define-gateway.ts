@@ -1,4 +1,4 @@
-import type { GatewaySettings } from './gateway-settings.ts';
+import type { GatewaySettings } from '../../routing/gateway-settings.ts';
 
 export type { PolicyName } from '../../http/balancing/policy.ts';
 export type {
@@ -19,7 +19,7 @@ export type {
   ServiceProtocol,
   ServiceSettings,
   ServiceTlsSettings,
-} from './gateway-settings.ts';
+} from '../../routing/gateway-settings.ts';
 
 /** Returns a gateway configuration unchanged, so that editors know its types: `export default defineGateway({ … })`. */
 export function defineGateway(settings: GatewaySettings): GatewaySettings {

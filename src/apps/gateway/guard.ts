@@ -1,7 +1,7 @@
+import type { GatewayRoute, RouteTable } from '../../routing/gateway-route.ts';
 import type { GatewayCaller } from '../../service/caller.ts';
 import type { HttpRequest } from '../shared/http-exchange.ts';
 import type { ProblemCode } from '../shared/problem-codes.ts';
-import type { GatewayRoute, RouteTable } from './gateway-route.ts';
 
 /** The request is allowed. */
 export interface Admitted {

@@ -1,18 +1,7 @@
+import type { GatewayRoute, TokenLocation } from '../../routing/gateway-route.ts';
+import { listsOrigin } from '../../routing/lists-origin.ts';
+import { cookieIn, cookiesOf } from '../../routing/routes/cookies.ts';
 import type { HttpRequest } from '../shared/http-exchange.ts';
-import type { GatewayRoute, TokenLocation } from './gateway-route.ts';
-import { listsOrigin } from './guards/cors.ts';
-import { cookieIn, cookiesOf } from './routes/cookies.ts';
-
-/** Parses a token location such as `query:access_token` or `cookie:session`; undefined if it is invalid. */
-export function parseTokenLocation(text: string): TokenLocation | undefined {
-  const [, kind, name] = /^(query|cookie):([\w.-]{1,64})$/.exec(text) ?? [];
-  return name === undefined ? undefined : { kind: kind === 'query' ? 'query' : 'cookie', name };
-}
-
-/** Formats a token location as {@link parseTokenLocation} parses it. */
-export function formatTokenLocation({ kind, name }: TokenLocation): string {
-  return `${kind}:${name}`;
-}
 
 /** A token found outside the request's headers, or the reason why it is not accepted. */
 export interface FallbackToken {

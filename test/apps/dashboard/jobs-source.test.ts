@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { RunAction } from '../../../src/apps/dashboard/actions/action.ts';
 import { performAction } from '../../../src/apps/dashboard/actions/perform-action.ts';
 import type { JobsData, RunsPage } from '../../../src/apps/dashboard/sources/jobs-data.ts';
@@ -84,7 +83,7 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
   const runs = () => Promise.all(ids.map((id) => store.queue('order').getRun(id)));
   const [retried = 0, , signalled = 0, cancelled = 0] = (await runs()).map((run) => run?.id);
   const perform = async (action: RunAction): Promise<boolean> =>
-    (await performAction(action, { client: store, guide: GATEWAY_GUIDE, user: '' })).isDone;
+    (await performAction(action, { client: store, user: '' })).isDone;
   const signal = { kind: 'signal-run', queue: 'order', id: signalled, name: 'paid' } as const;
   expect(await perform({ ...signal, data: 'not JSON' })).toBe(false);
   broken.clear();
@@ -121,7 +120,7 @@ test('the stored steps of a job are shown, and it accepts the signal that it wai
   });
   const signal = { kind: 'signal-run', queue: 'order', id, name: 'paid', data: 'true' } as const;
   for (const isDone of [true, false])
-    expect(await performAction(signal, { client: store, guide: GATEWAY_GUIDE, user: '' })).toMatchObject({
+    expect(await performAction(signal, { client: store, user: '' })).toMatchObject({
       isDone,
     });
   expect(await store.queue('order').get(id)).toMatchObject({ state: 'ready' });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { planSettings } from '../../../src/apps/gateway/plan/plan-settings.ts';
-import { compileSettings } from '../../../src/apps/gateway/routes/compile-settings.ts';
-import { findSettingsErrors } from '../../../src/apps/gateway/settings/checking/check-settings.ts';
-import { SETTINGS_SCHEMA } from '../../../src/apps/gateway/settings/checking/settings-schema.ts';
 import { readSettings } from '../../../src/apps/gateway/settings/reading/read-settings.ts';
+import { findSettingsErrors } from '../../../src/routing/checking/check-settings.ts';
+import { SETTINGS_SCHEMA } from '../../../src/routing/checking/settings-schema.ts';
+import { compileSettings } from '../../../src/routing/routes/compile-settings.ts';
 import { codeBlocks, readPage } from '../../system/manual/pages.ts';
 
 const PAGE = 'src/docs/gateway/routing.md';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { pathWithSlashes, readTarget } from '../../../src/apps/gateway/request-target.ts';
+import { pathWithSlashes, readTarget } from '../../../src/routing/request-target.ts';
 
 test.each([
   ['/', '/'],

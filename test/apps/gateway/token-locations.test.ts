@@ -3,10 +3,9 @@ import { expect, test } from 'vitest';
 import {
   cookiesWithoutTokens,
   isFromAllowedPage,
-  parseTokenLocation,
   searchWithoutTokens,
-  formatTokenLocation,
 } from '../../../src/apps/gateway/token-locations.ts';
+import { parseTokenLocation, formatTokenLocation } from '../../../src/routing/parse-token-location.ts';
 
 const LOCATIONS = [
   { kind: 'query', name: 'access_token' },

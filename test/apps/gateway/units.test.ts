@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { rateLimitText, readRateLimit } from '../../../src/apps/gateway/units.ts';
+import { rateLimitText, readRateLimit } from '../../../src/routing/units.ts';
 
 test('formatting a parsed rate limit gives the original text', async () => {
   const limits = fc.tuple(

@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { readCheck } from '../../../src/apps/consul/checks/check-definition.ts';
-import type { GatewaySettings } from '../../../src/apps/gateway/gateway-settings.ts';
-import { compileSettings } from '../../../src/apps/gateway/routes/compile-settings.ts';
 import { readSettings } from '../../../src/apps/gateway/settings/reading/read-settings.ts';
+import type { GatewaySettings } from '../../../src/routing/gateway-settings.ts';
+import { compileSettings } from '../../../src/routing/routes/compile-settings.ts';
 import { inputsOf, typed } from '../all-options.ts';
 
 const TIMES = ['90m', '1h30m', '1h 30m', '1.5h', '90 min', '5400s', '5400 seconds', '5400000ms', '1H30M'];

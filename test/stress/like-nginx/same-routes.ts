@@ -1,4 +1,4 @@
-import type { RouteSettings } from '../../../src/apps/gateway/gateway-settings.ts';
+import type { RouteSettings } from '../../../src/routing/gateway-settings.ts';
 
 /** Routes of the gateway. */
 export const ROUTES: readonly (RouteSettings & { readonly to: string })[] = [

@@ -4,8 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { compileSettings } from '../../../src/apps/gateway/routes/compile-settings.ts';
-import { checkSettings } from '../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { checkSettings } from '../../../src/routing/checking/check-settings.ts';
+import { compileSettings } from '../../../src/routing/routes/compile-settings.ts';
 import {
   ChangingSettings,
   PlainClient,

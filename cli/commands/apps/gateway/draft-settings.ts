@@ -1,7 +1,8 @@
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { SettingsPlan } from '../../../../src/apps/gateway/plan/plan-settings.ts';
-import { SHOP_ROUTES } from '../../../../src/apps/gateway/routes/shop-route-settings.ts';
 import { DOCUMENT_LENGTH_MAX } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
+import { describeFailedSample } from '../../../../src/routing/checking/failed-samples.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
+import { SHOP_ROUTES } from '../../../../src/routing/routes/shop-route-settings.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
@@ -24,7 +25,7 @@ export interface Draft {
 export async function readDraft(cli: CliContext, file: string): Promise<Draft> {
   const { loadFile } = await import('../../../../src/apps/gateway/settings/reading/load-file.ts');
   const { planSettings } = await import('../../../../src/apps/gateway/plan/plan-settings.ts');
-  const { servicesOf } = await import('../../../../src/apps/gateway/settings/checking/name-errors.ts');
+  const { servicesOf } = await import('../../../../src/routing/checking/name-errors.ts');
   const [services, live] = await Promise.all([cli.client.registry.services(cli.call), readLive(cli)]);
   // Until the first `apply`, the shop's routes are worth showing as removed only if there is a shop.
   const hasShop = services.some(({ service }) => SHOP_ROUTES.some(({ to }) => to === service));
@@ -103,13 +104,10 @@ function withTerminalArrows(detail: string): string {
 /** Throws CommandFailure SAMPLE_FAILED if a sample request in the configuration file would not get its expected result. */
 export function checkSamples({ failedSamples }: SettingsPlan): void {
   if (failedSamples.length === 0) return;
-  const lines = failedSamples.map(
-    ({ request, expected, reached }) => `${request} must reach ${expected}, not ${reached}`,
-  );
   throw new CommandFailure(
     'SAMPLE_FAILED',
     EXIT.badUsage,
-    lines.join('\n  '),
+    failedSamples.map(describeFailedSample).join('\n  '),
     'Correct the routes or the samples; nothing was changed.',
   );
 }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
-import type { GatewayRoute, RouteTable } from '../../../../src/apps/gateway/gateway-route.ts';
-import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { destinationOf } from '../../../../src/routing/destination-of.ts';
+import type { GatewayRoute, RouteTable } from '../../../../src/routing/gateway-route.ts';
+import { settingsIn } from '../../../../src/routing/stored-document.ts';
 import { responseTimeoutsOf } from '../../../../src/service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
@@ -38,8 +39,7 @@ const ADD_ROUTE =
 
 async function explain(cli: CliContext, method: string, address: string, flags: Flags): Promise<void> {
   const { explainAddress } = await import('../../../../src/apps/gateway/plan/explain-address.ts');
-  const { describeRoute, destinationOf } =
-    await import('../../../../src/apps/gateway/plan/describe-route.ts');
+  const { describeRoute } = await import('../../../../src/apps/gateway/plan/describe-route.ts');
   const { loadFile } = await import('../../../../src/apps/gateway/settings/reading/load-file.ts');
   if (!/^(\/|https?:\/\/)/i.test(address))
     throw badUsage(`${address} is not a path that starts with a slash`);

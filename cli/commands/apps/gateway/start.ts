@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Gateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
+import { settingsWarnings } from '../../../../src/apps/gateway/settings/settings-warnings.ts';
 import { isDenied } from '../../../../src/client/connections/refused-client.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { errorMessage, errorStack } from '../../../../src/lib/base/errors.ts';
@@ -204,7 +205,7 @@ class GatewayEventReporter {
   /** @param file - the configuration file, if the configuration does not come from the store */
   follow(gateway: Gateway, settings: SettingsSource, file: string | undefined): void {
     const warn = (): void =>
-      settings.table.findWarnings?.().forEach((warning) => note(`gateway: ${warning}`));
+      settingsWarnings(settings.table).forEach((warning) => note(`gateway: ${warning}`));
     warn();
     settings.onChange(() => {
       const { revision, routes } = settings.table;

@@ -1,7 +1,7 @@
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
-import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 import { DEFAULT_DOCUMENT } from '../../../../src/apps/shared/default-document.ts';
 import type { StoredSettings } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
+import { settingsIn } from '../../../../src/routing/stored-document.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { notFound } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';
@@ -35,8 +35,7 @@ export async function readRevision({ client, call }: CliContext, revision: numbe
  * an empty configuration is returned, so that the live one can still be replaced.
  */
 export async function comparableSettings(live: StoredSettings): Promise<GatewaySettings> {
-  const { findSettingsErrors } =
-    await import('../../../../src/apps/gateway/settings/checking/check-settings.ts');
+  const { findSettingsErrors } = await import('../../../../src/routing/checking/check-settings.ts');
   const settings = settingsIn(live);
   if (findSettingsErrors(settings, { isStored: true }).length === 0) return settings;
   note('the live configuration is from another release, so everything is shown as new');

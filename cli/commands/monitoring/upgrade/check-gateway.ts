@@ -1,7 +1,7 @@
 /** Checks that the gateways of this release accept the live configuration. */
 
-import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
+import { settingsIn } from '../../../../src/routing/stored-document.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { deniedCheck, type UpgradeCheck } from './upgrade-checks.ts';
 
@@ -18,8 +18,7 @@ async function findGatewayTasks({
   const check = 'gateway';
   const live = await client.gateway.read(call);
   if (live === undefined) return { check, state: 'ready', detail: 'no configuration is stored' };
-  const { findSettingsErrors } =
-    await import('../../../../src/apps/gateway/settings/checking/check-settings.ts');
+  const { findSettingsErrors } = await import('../../../../src/routing/checking/check-settings.ts');
   const settings = settingsIn(live);
   const errors = findSettingsErrors(settings, { isStored: true }).map(
     ({ path, detail }) => `${path.join('.')} ${detail}`,

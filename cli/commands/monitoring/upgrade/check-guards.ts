@@ -1,8 +1,8 @@
 /** Checks the live gateway configuration for the lost guards that `gateway apply` refuses. */
 
-import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { describeSettingsIssue } from '../../../../src/lib/config/settings-error.ts';
+import { settingsIn } from '../../../../src/routing/stored-document.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { deniedCheck, type UpgradeCheck } from './upgrade-checks.ts';
@@ -20,10 +20,10 @@ export async function checkGuards(cli: Pick<CliContext, 'client' | 'call'>): Pro
 }
 
 async function findLostGuards({ client, call }: Pick<CliContext, 'client' | 'call'>): Promise<UpgradeCheck> {
-  const [{ findSettingsErrors }, { lostGuardErrors }, { findSessionScopes }] = await Promise.all([
-    import('../../../../src/apps/gateway/settings/checking/check-settings.ts'),
-    import('../../../../src/apps/gateway/settings/checking/lost-guards.ts'),
-    import('../../../../src/apps/gateway/settings/checking/session-scopes.ts'),
+  const [{ findSettingsErrors }, { lostGuardErrors }, { findIneffectiveScopes }] = await Promise.all([
+    import('../../../../src/routing/checking/check-settings.ts'),
+    import('../../../../src/routing/checking/lost-guards.ts'),
+    import('../../../../src/routing/checking/ineffective-scopes.ts'),
   ]);
   const [live, gateways] = await Promise.all([
     client.gateway.read(call),
@@ -33,7 +33,7 @@ async function findLostGuards({ client, call }: Pick<CliContext, 'client' | 'cal
   if (findSettingsErrors(settings, { isStored: true }).length > 0)
     return { check: CHECK, state: 'wait', detail: 'could not check: the configuration is invalid' };
   const routes = lostGuardErrors(settings).map(describeSettingsIssue);
-  const scopes = findSessionScopes(settings);
+  const scopes = findIneffectiveScopes(settings);
   const notes = scopes.map(({ policies, admits }) => `the policy ${policies.join(' + ')} ${EFFECTS[admits]}`);
   if (gateways.some(({ meta }) => meta['config'] === 'file'))
     notes.push('a gateway loads a file: check it with `npx kvorum gateway plan FILE --no-store`');

@@ -9,8 +9,8 @@ import {
 } from '../../../client/collection/plain-objects.ts';
 import { incremented } from '../../../core/machine/features/collection/document-json.ts';
 import { isPlain } from '../../../lib/base/is-object.ts';
+import { pointerTo } from '../../../lib/schema/json-pointer.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
-import { pointerTo } from '../../shared/json-pointer.ts';
 import { API_LIMITS } from '../api-limits.ts';
 import { requireObject } from '../field-schemas.ts';
 

@@ -3,8 +3,8 @@ import { readAnyShape } from '../../../client/collection/shape/read-shape.ts';
 import type { JobSchema } from '../../../client/jobs/job-shape.ts';
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { isStandardSchema, outputOf } from '../../../lib/codec/standard-schema.ts';
+import { pointerTo } from '../../../lib/schema/json-pointer.ts';
 import { ERRORS_MAX, invalidFieldsProblem } from '../../shared/input-validator.ts';
-import { pointerTo } from '../../shared/json-pointer.ts';
 
 const INPUT_SHAPES = new WeakMap<JobSchema, Shape>();
 

@@ -13,14 +13,12 @@ import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import type { CommandResult } from '../../shared/post-command.ts';
 import { valueOf, versionOf } from '../sources/document-fields.ts';
-import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { keyOfName } from '../sources/keys-source.ts';
 import type { DashboardAction, DocumentAction, RunAction } from './action.ts';
 
 export interface ActionContext {
   /** Client with the viewer's permissions and no others. */
   readonly client: Client;
-  readonly guide: GatewayGuide;
   /** Name of the viewer; empty if it is not known. */
   readonly user: string;
 }
@@ -126,16 +124,12 @@ async function restoreKey(
 
 async function rollBack(
   { revision, base, reason }: Extract<DashboardAction, { kind: 'rollback' }>,
-  { client, guide, user }: ActionContext,
+  { client, user }: ActionContext,
 ): Promise<CommandResult> {
-  const target = await client.gateway.read({ revision });
-  if (target === undefined) return refused(`Revision ${revision} is no longer retained.`);
-  // Validate first: this release may be stricter than the one that applied the old configuration,
-  // and every gateway would then reject the rollback.
-  guide.check(target.document);
   const result = await client.gateway.rollback(revision, { base, author: user, message: reason });
   if (result.kind === 'live')
     return done(`Revision ${result.revision} is live, with the configuration of revision ${revision}.`);
+  if (result.reason === 'unknown-revision') return refused(`Revision ${revision} is no longer retained.`);
   return refused(`Another configuration went live in the meantime, as revision ${result.revision}.`);
 }
 

@@ -26,12 +26,6 @@ export interface GatewayGuide {
     address: string,
     defaultsMs?: ResponseTimeouts,
   ) => RouteExplanation;
-  /**
-   * Checks that gateways of this release accept the configuration.
-   *
-   * @throws StoreError CONFIG_INVALID
-   */
-  readonly check: (document: string) => void;
   /** Returns the changed lines, prefixed with `+` or `-`, with some lines of context. */
   readonly diff: (before: string, after: string) => readonly string[];
 }

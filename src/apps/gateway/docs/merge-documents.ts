@@ -1,11 +1,11 @@
 import { isRecord } from '../../../lib/base/is-object.ts';
+import type { GatewayRoute, RouteTable } from '../../../routing/gateway-route.ts';
+import { clientPathsOf } from '../../../routing/routes/path-rewrite.ts';
+import { VERSION_HEADER } from '../../../routing/routes/path-tree.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { listOf, type Part, partOf } from '../../shared/openapi-parts.ts';
 import type { ApiInfo, OpenApi } from '../../shared/openapi.ts';
-import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
 import { isPastSunset } from '../guards/api-lifecycle.ts';
-import { clientPathsOf } from '../routes/path-rewrite.ts';
-import { VERSION_HEADER } from '../routes/path-tree.ts';
 import { Components } from './components.ts';
 import type { ServiceDocument } from './service-documents.ts';
 

@@ -2,8 +2,8 @@ import { ResponseError } from '../../../client/access/bounded-text.ts';
 import type { Client } from '../../../client/client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
+import type { GatewayService } from '../../../routing/gateway-route.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
-import type { GatewayService } from '../gateway-route.ts';
 import { publishedInstances } from '../instances/published-instances.ts';
 
 /** Maximum number of instances that are tried in turn for a service's document. */

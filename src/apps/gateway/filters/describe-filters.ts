@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { durationText } from '../../../lib/text/duration.ts';
-import type { ForwardAuthRules, RouteFilters } from '../gateway-route.ts';
-import { describeHeaders } from './header-rules.ts';
+import { describeHeaders } from '../../../routing/filters/header-rules.ts';
+import type { ForwardAuthRules, RouteFilters } from '../../../routing/gateway-route.ts';
 
 /** Describes a route's filters by their configuration names. Absent filters are empty strings. */
 export function describeFilters({

@@ -1,10 +1,15 @@
 import { headersOf, isFieldValue, trimmedValue } from '../../../http/field-names.ts';
-import type { GatewayRoute, GatewayService, HeaderRules } from '../gateway-route.ts';
+import {
+  canonicalName,
+  isListed,
+  VARIABLE,
+  type VariableName,
+} from '../../../routing/filters/header-rules.ts';
+import type { GatewayRoute, GatewayService, HeaderRules } from '../../../routing/gateway-route.ts';
+import { escapedSearch, readTarget } from '../../../routing/request-target.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
 import { isReserved } from '../proxy/request-headers.ts';
-import { escapedSearch, readTarget } from '../request-target.ts';
 import { searchWithoutTokens } from '../token-locations.ts';
-import { canonicalName, isListed, VARIABLE, type VariableName } from './header-rules.ts';
 
 const VALUES: Readonly<Record<VariableName, (context: ProxyContext, route: GatewayRoute) => string>> = {
   clientAddress: ({ clientInfo }) => clientInfo.address,

@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { ForwardedCall } from '../../../http/forwarding/forwarded-call.ts';
 import type { OutgoingRequest } from '../../../http/forwarding/forwarder.ts';
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
-import type { GatewayInstance } from '../gateway-route.ts';
+import type { GatewayInstance } from '../../../routing/gateway-route.ts';
 import type { Upstream } from '../instances/upstream.ts';
 import { internalCall } from '../proxy/internal-call.ts';
 import type { Traffic } from '../traffic/traffic.ts';

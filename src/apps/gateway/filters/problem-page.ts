@@ -1,6 +1,6 @@
 import Negotiator from 'negotiator';
+import type { ErrorPages } from '../../../routing/gateway-route.ts';
 import { escapeHtml } from '../../shared/escape-html.ts';
-import type { ErrorPages } from '../gateway-route.ts';
 
 /** The values that an error page can show. */
 export interface ShownProblem {

@@ -1,4 +1,4 @@
-import type { ApiVersion } from '../gateway-route.ts';
+import type { ApiVersion } from '../../../routing/gateway-route.ts';
 
 /** Returns the headers that announce an API's deprecation and sunset (RFC 9745, RFC 8594). */
 export function lifecycleHeaders({ deprecatedMs, sunsetMs }: ApiVersion): Readonly<Record<string, string>> {

@@ -3,9 +3,9 @@ import type { ShopSessionCache } from '../../../client/shop/shop-session-cache.t
 import { StoreError } from '../../../lib/base/errors.ts';
 import { UNCHECKED } from '../../../lib/tls/presented-certificate.ts';
 import { certificatePresentedBy } from '../../../lib/tls/tls-port.ts';
+import type { RouteTable } from '../../../routing/gateway-route.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem, problemOf } from '../../shared/problem.ts';
-import type { RouteTable } from '../gateway-route.ts';
 import type { FallbackToken } from '../token-locations.ts';
 import { AccessTokens, issuerOf } from './access-tokens.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';

@@ -4,7 +4,7 @@ import {
   cleanSecret,
   variableOf,
 } from '../../../lib/text/clean-environment-value.ts';
-import type { ConsumerSettings } from '../gateway-settings.ts';
+import type { ConsumerSettings } from '../../../routing/gateway-settings.ts';
 import type { AuthenticatedCaller } from './authenticated-caller.ts';
 
 /** Minimum length of an API key. A shorter one could be guessed. */

@@ -1,3 +1,4 @@
+import { listsOrigin } from '../../../routing/lists-origin.ts';
 import type { HttpRequest } from '../../shared/http-exchange.ts';
 import { Problem } from '../../shared/problem.ts';
 
@@ -11,26 +12,12 @@ const EXPOSED = [
   'retry-after, sunset, www-authenticate, x-request-id',
 ].join(', ');
 
-/** An origin pattern for all subdomains. A wildcard anywhere else has no meaning. */
-export const SUBDOMAINS: RegExp = /^https?:\/\/\*\.[^*]+$/i;
-
 /** The CORS headers for a request (Fetch standard, "CORS protocol"). */
 export interface CorsHeaders {
   /** Headers for every response, including rejections. */
   readonly headers: Headers;
   /** Headers of the preflight response. Undefined for any other request. */
   readonly preflight?: Headers;
-}
-
-/** Whether the configuration lists an origin, exactly or through a subdomain wildcard. A bare `*` does not count. */
-export function listsOrigin(origins: readonly string[], origin: string): boolean {
-  return origins.some((each) => {
-    if (each === origin) return each !== '*';
-    const [scheme = '', domain] = each.split('*', 2);
-    if (domain === undefined || !SUBDOMAINS.test(each)) return false;
-    const subdomain = origin.slice(scheme.length, -domain.length);
-    return `${scheme}${subdomain}${domain}` === origin && /^[\w-]+(?:\.[\w-]+)*$/.test(subdomain);
-  });
 }
 
 /**

@@ -15,9 +15,16 @@ import type {
 import type { BodySink, ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields, RequestHead, ResponseHead } from '../../../http/message.ts';
 import { UNKNOWN_ADDRESS } from '../../../http/sockets/proxy-protocol.ts';
-import { canonicalName, changeHeaders, isCredential, isListed } from '../filters/header-rules.ts';
+import {
+  canonicalName,
+  changeHeaders,
+  isCredential,
+  isListed,
+} from '../../../routing/filters/header-rules.ts';
+import type { ForwardAuthRules, GatewayInstance, GatewayRoute } from '../../../routing/gateway-route.ts';
+import { normalizeHost } from '../../../routing/request-target.ts';
+import { urlAt } from '../../../routing/routes/path-rewrite.ts';
 import { clientUri, expandRules } from '../filters/header-variables.ts';
-import type { ForwardAuthRules, GatewayInstance, GatewayRoute } from '../gateway-route.ts';
 import type { Admitted } from '../guard.ts';
 import type { Upstream } from '../instances/upstream.ts';
 import type { DeliveryDependencies } from '../proxy/delivery.ts';
@@ -26,8 +33,6 @@ import { internalCall } from '../proxy/internal-call.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
 import { isReserved, serviceHeaders } from '../proxy/request-headers.ts';
 import { authorityFor, hideCredentials, isLogin } from '../proxy/service-request.ts';
-import { normalizeHost } from '../request-target.ts';
-import { urlAt } from '../routes/path-rewrite.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 
 export interface ForwardAuthDependencies extends Pick<

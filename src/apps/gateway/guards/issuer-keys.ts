@@ -11,11 +11,11 @@ import {
 import { sleep } from '../../../lib/process/retry.ts';
 import { loadTls } from '../../../lib/tls/load-tls.ts';
 import { readPemFile } from '../../../lib/tls/pem-file.ts';
+import type { IssuerSettings } from '../../../routing/gateway-settings.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { FirstSeenLimiter } from '../../../service/first-seen-limiter.ts';
 import { type FetchDispatcher, newConnections } from '../../../service/instance-connections.ts';
 import { Problem } from '../../shared/problem.ts';
-import type { IssuerSettings } from '../gateway-settings.ts';
 
 /** Time in ms after which the keys are refreshed, so that revoked keys are dropped. */
 const RENEWAL_MS = 10 * 60_000;

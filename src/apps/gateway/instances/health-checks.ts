@@ -1,5 +1,5 @@
+import type { GatewayInstance } from '../../../routing/gateway-route.ts';
 import { ChangeCoalescer } from '../../../service/registry/change-coalescer.ts';
-import type { GatewayInstance } from '../gateway-route.ts';
 
 /** Health check threshold: consecutive failed checks after which an instance is unhealthy. One success resets the count. */
 const FAILURES_MAX = 2;

@@ -1,6 +1,6 @@
 import { isObject } from '../../../lib/base/is-object.ts';
+import type { GatewayInstance } from '../../../routing/gateway-route.ts';
 import { writeCacheFile, readCacheFile } from '../cache-file.ts';
-import type { GatewayInstance } from '../gateway-route.ts';
 
 /** Changes within this time in ms are batched into one write. */
 const WRITE_DEBOUNCE_MS = 1_000;

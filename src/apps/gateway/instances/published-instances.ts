@@ -1,5 +1,5 @@
 import { SHOP_MARK } from '../../../lib/base/join-metadata.ts';
-import type { GatewayInstance, GatewayService } from '../gateway-route.ts';
+import type { GatewayInstance, GatewayService } from '../../../routing/gateway-route.ts';
 
 /** Returns those of a service's registered instances that the gateway may publish. */
 export function publishedInstances<Instance extends Pick<GatewayInstance, 'meta'>>(

@@ -1,4 +1,4 @@
-import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
+import type { GatewayRoute, RouteTable } from '../../../routing/gateway-route.ts';
 import { Upstream, type UpstreamDependencies } from './upstream.ts';
 
 /**

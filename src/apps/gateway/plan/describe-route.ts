@@ -1,20 +1,11 @@
 import { stringify } from 'yaml';
 import { durationText } from '../../../lib/text/duration.ts';
+import { destinationOf } from '../../../routing/destination-of.ts';
+import type { GatewayRoute } from '../../../routing/gateway-route.ts';
+import type { GatewaySettings } from '../../../routing/gateway-settings.ts';
+import { formatTokenLocation } from '../../../routing/parse-token-location.ts';
+import { rateLimitText } from '../../../routing/units.ts';
 import { describeFilters } from '../filters/describe-filters.ts';
-import type { GatewayRoute } from '../gateway-route.ts';
-import type { GatewaySettings } from '../gateway-settings.ts';
-import { formatTokenLocation } from '../token-locations.ts';
-import { rateLimitText } from '../units.ts';
-
-/** Describes a route's destination: a service, several with their shares, or a redirect. */
-export function destinationOf({ targets, redirect, redirectStatus }: GatewayRoute): string {
-  if (redirect !== undefined)
-    return `redirect to ${redirect}${redirectStatus === undefined ? '' : ` with ${redirectStatus}`}`;
-  if (targets.length === 1) return targets.map(({ service }) => service).join('');
-  return targets
-    .map(({ service, share }) => `${service} ${Number((share * 100).toPrecision(3))} %`)
-    .join(', ');
-}
 
 /**
  * Describes a route's behavior as text, keyed by the field names of the configuration file.

@@ -1,11 +1,12 @@
-import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
-import type { GatewaySettings } from '../gateway-settings.ts';
-import { readTarget } from '../request-target.ts';
-import { compileSettings } from '../routes/compile-settings.ts';
-import { serviceTargetOf, urlAt } from '../routes/path-rewrite.ts';
-import { matchingRoutes, isForGateway, isRefused, nearMiss } from './explain-request.ts';
+import type { GatewayRoute, RouteTable } from '../../../routing/gateway-route.ts';
+import type { GatewaySettings } from '../../../routing/gateway-settings.ts';
+import { readTarget } from '../../../routing/request-target.ts';
+import { isRefused } from '../../../routing/request-target.ts';
+import { compileSettings } from '../../../routing/routes/compile-settings.ts';
+import { serviceTargetOf, urlAt } from '../../../routing/routes/path-rewrite.ts';
+import { sampleRequest } from '../../../routing/sample-request.ts';
+import { matchingRoutes, isForGateway, nearMiss } from './explain-request.ts';
 import { isRedirectLoop } from './is-redirect-loop.ts';
-import { sampleRequest } from './sample-request.ts';
 
 export interface RequestToExplain {
   readonly method: string;

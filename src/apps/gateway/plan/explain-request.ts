@@ -1,8 +1,8 @@
-import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.ts';
-import type { GatewaySettings } from '../gateway-settings.ts';
-import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
-import { VERSION_HEADER } from '../routes/path-tree.ts';
-import { listOf } from '../units.ts';
+import type { GatewayRoute, RoutedRequest, RouteTable } from '../../../routing/gateway-route.ts';
+import type { GatewaySettings } from '../../../routing/gateway-settings.ts';
+import { allRoutes, compileSettings } from '../../../routing/routes/compile-settings.ts';
+import { VERSION_HEADER } from '../../../routing/routes/path-tree.ts';
+import { listOf } from '../../../routing/units.ts';
 
 const ROUTES_MAX = 5;
 /** Paths that the gateway always serves itself, regardless of the routes. */
@@ -23,11 +23,6 @@ export function matchingRoutes(settings: GatewaySettings, request: RoutedRequest
     routes = routes.filter((_, each) => each !== position);
   }
   return found;
-}
-
-/** Whether the gateway responds with 400 because the path contains `%2F`, `%5C` or `\` and the route does not allow them. */
-export function isRefused({ allowsEncodedSlashes }: GatewayRoute, { path }: RoutedRequest): boolean {
-  return !allowsEncodedSlashes && /%2F|%5C/.test(path);
 }
 
 /**

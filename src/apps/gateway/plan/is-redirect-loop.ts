@@ -1,6 +1,6 @@
-import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.ts';
+import type { GatewayRoute, RoutedRequest, RouteTable } from '../../../routing/gateway-route.ts';
+import { sampleRequest } from '../../../routing/sample-request.ts';
 import { redirectAddress } from '../proxy/redirect-address.ts';
-import { sampleRequest } from './sample-request.ts';
 
 /** Number of redirects after which browsers give up. */
 const REDIRECTS_MAX = 20;

@@ -1,7 +1,7 @@
-import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
-import type { GatewaySettings } from '../gateway-settings.ts';
-import { allRoutes } from '../routes/compile-settings.ts';
-import { compareMatches, type RouteMatch, routeMatch } from '../routes/route-match.ts';
+import type { GatewayRoute, RouteTable } from '../../../routing/gateway-route.ts';
+import type { GatewaySettings } from '../../../routing/gateway-settings.ts';
+import { allRoutes } from '../../../routing/routes/compile-settings.ts';
+import { compareMatches, type RouteMatch, routeMatch } from '../../../routing/routes/route-match.ts';
 
 export interface OrderedRoute {
   readonly match: RouteMatch;

@@ -1,16 +1,16 @@
+import { type FailedSample, failedSamples } from '../../../routing/checking/failed-samples.ts';
+import { destinationOf } from '../../../routing/destination-of.ts';
+import type { GatewayRoute, RoutedRequest, RouteTable } from '../../../routing/gateway-route.ts';
+import type { GatewaySettings, RouteSettings } from '../../../routing/gateway-settings.ts';
+import { SUBDOMAINS } from '../../../routing/lists-origin.ts';
+import { allRoutes, compileSettings } from '../../../routing/routes/compile-settings.ts';
+import { routeMatch } from '../../../routing/routes/route-match.ts';
+import { listOf } from '../../../routing/units.ts';
 import { describePage } from '../filters/describe-filters.ts';
-import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.ts';
-import type { GatewaySettings, RouteSettings } from '../gateway-settings.ts';
-import { SUBDOMAINS } from '../guards/cors.ts';
 import { servicesOf } from '../instances/upstreams.ts';
-import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
-import { routeMatch } from '../routes/route-match.ts';
-import { literalVariables } from '../settings/checking/settings-warnings.ts';
-import { listOf } from '../units.ts';
-import { describeRoute, destinationOf } from './describe-route.ts';
-import { isRefused } from './explain-request.ts';
+import { literalVariables, settingsWarnings } from '../settings/settings-warnings.ts';
+import { describeRoute } from './describe-route.ts';
 import { isRedirectLoop } from './is-redirect-loop.ts';
-import { sampleRequest } from './sample-request.ts';
 
 /** A route that a new configuration would add, change or remove. */
 export interface RouteChange {
@@ -46,11 +46,7 @@ export interface SettingsPlan {
   /** Services without a healthy instance. */
   readonly withoutInstances: readonly string[];
   /** Entries of `samples` whose request would not reach the expected service. */
-  readonly failedSamples: readonly {
-    readonly request: string;
-    readonly expected: string;
-    readonly reached: string;
-  }[];
+  readonly failedSamples: readonly FailedSample[];
 }
 
 /**
@@ -85,7 +81,7 @@ export function planSettings(
       .flatMap(({ cors }) => listOf(cors))
       .filter((origin) => origin !== '*' && origin.includes('*') && !SUBDOMAINS.test(origin)),
     variables: [...new Set(literalVariables(draft).map(({ variable }) => variable))],
-    warnings: table.findWarnings?.() ?? [],
+    warnings: settingsWarnings(table),
     withoutInstances: [...services].filter(
       (name) => !passing.includes(name) && table.serviceOf(name).urls.length === 0,
     ),
@@ -151,24 +147,6 @@ function requestOf(settings: RouteSettings): RoutedRequest {
       ...(settings.version === undefined ? {} : { 'api-version': settings.version }),
     },
   };
-}
-
-function failedSamples({ samples = [] }: GatewaySettings, table: RouteTable): SettingsPlan['failedSamples'] {
-  return samples.flatMap(({ request, headers, reaches }) => {
-    const [method = '', address = ''] = request.split(' ');
-    const sample = sampleRequest(method, address, headers);
-    const matched = typeof sample === 'string' ? undefined : table.find(sample);
-    const isServed =
-      matched !== undefined &&
-      typeof sample !== 'string' &&
-      !isRefused(matched, sample) &&
-      table.findBypassed?.(matched, sample) === undefined;
-    const route = isServed ? matched : undefined;
-    const isRight =
-      route === undefined ? reaches === 'nothing' : route.targets.some(({ service }) => service === reaches);
-    const reached = route === undefined ? 'nothing' : destinationOf(route);
-    return isRight ? [] : [{ request, expected: reaches, reached }];
-  });
 }
 
 /** A change outside the routes, such as a new address of a service. */

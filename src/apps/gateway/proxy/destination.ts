@@ -1,5 +1,5 @@
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
-import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
+import type { GatewayRoute, RouteTable } from '../../../routing/gateway-route.ts';
 import type { CookieScope, StickyCookies } from '../instances/sticky-cookies.ts';
 import type { Upstream } from '../instances/upstream.ts';
 import type { Upstreams } from '../instances/upstreams.ts';

@@ -1,6 +1,6 @@
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields } from '../../../http/message.ts';
-import type { ErrorPages, HeaderRules } from '../gateway-route.ts';
+import type { ErrorPages, HeaderRules } from '../../../routing/gateway-route.ts';
 import type { ClientInfo } from './request-headers.ts';
 import type { RequestRecord } from './request-record.ts';
 

@@ -3,9 +3,15 @@
 import { fieldValue } from '../../../http/field-names.ts';
 import type { Fields } from '../../../http/message.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import type { GatewayInstance, GatewayRoute, GatewayService, RouteTable } from '../gateway-route.ts';
-import { readTarget, RequestToRoute } from '../request-target.ts';
-import { clientPathsOf, type ServiceTarget } from '../routes/path-rewrite.ts';
+import type {
+  GatewayInstance,
+  GatewayRoute,
+  GatewayService,
+  RouteTable,
+} from '../../../routing/gateway-route.ts';
+import { readTarget } from '../../../routing/request-target.ts';
+import { clientPathsOf, type ServiceTarget } from '../../../routing/routes/path-rewrite.ts';
+import { RequestToRoute } from '../request-to-route.ts';
 import type { ProxyContext } from './proxy-context.ts';
 import { hostIn } from './response-headers.ts';
 

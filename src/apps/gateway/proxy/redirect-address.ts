@@ -1,5 +1,10 @@
-import type { GatewayRoute } from '../gateway-route.ts';
-import { escapedSearch, type RequestTarget, segmentCount, withoutSegments } from '../request-target.ts';
+import type { GatewayRoute } from '../../../routing/gateway-route.ts';
+import {
+  escapedSearch,
+  type RequestTarget,
+  segmentCount,
+  withoutSegments,
+} from '../../../routing/request-target.ts';
 
 const PARTS = /^([a-z]+:\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?(#.*)?$/i;
 

@@ -3,8 +3,8 @@ import { DEADLINE_FIELDS } from '../../../http/forwarding/call-deadline.ts';
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields } from '../../../http/message.ts';
 import { UNKNOWN_ADDRESS } from '../../../http/sockets/proxy-protocol.ts';
+import { canonicalName, isListed } from '../../../routing/filters/header-rules.ts';
 import { withStrongTags } from '../filters/compressed-head.ts';
-import { canonicalName, isListed } from '../filters/header-rules.ts';
 import type { RequestIds } from './request-ids.ts';
 import { type ClientAddress, plainAddress, type TrustedProxies } from './trusted-proxies.ts';
 

@@ -1,7 +1,7 @@
 import { fieldNameOf, fieldValue } from '../../../http/field-names.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import { changeHeaders } from '../filters/header-rules.ts';
-import type { GatewayInstance } from '../gateway-route.ts';
+import { changeHeaders } from '../../../routing/filters/header-rules.ts';
+import type { GatewayInstance } from '../../../routing/gateway-route.ts';
 import type { ProxyContext } from './proxy-context.ts';
 
 type Headers = Readonly<Record<string, string>>;

@@ -1,16 +1,16 @@
 import { fieldValue } from '../../../http/field-names.ts';
 import type { OutgoingRequest } from '../../../http/forwarding/forwarder.ts';
-import { canonicalName, isListed, joinRules } from '../filters/header-rules.ts';
-import { authHeadersOf, expandRules } from '../filters/header-variables.ts';
+import { canonicalName, isListed, joinRules } from '../../../routing/filters/header-rules.ts';
 import type {
   GatewayInstance,
   GatewayRoute,
   GatewayService,
   HeaderRules,
   TokenLocation,
-} from '../gateway-route.ts';
+} from '../../../routing/gateway-route.ts';
+import { type ServiceTarget, urlAt } from '../../../routing/routes/path-rewrite.ts';
+import { authHeadersOf, expandRules } from '../filters/header-variables.ts';
 import type { Admitted } from '../guard.ts';
-import { type ServiceTarget, urlAt } from '../routes/path-rewrite.ts';
 import { cookiesWithoutTokens, searchWithoutTokens } from '../token-locations.ts';
 import type { ProxyContext } from './proxy-context.ts';
 import { type HeaderChanges, serviceHeaders } from './request-headers.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { AddressList } from '../filters/address-list.ts';
+import { AddressList } from '../../../routing/filters/address-list.ts';
 
 export interface ClientAddress {
   readonly address: string;

@@ -1,7 +1,7 @@
 import type { InstanceReport } from '../../../http/balancing/report.ts';
 import type { DurationHistogram } from '../../../lib/metrics/duration-histogram.ts';
 import type { LatencyBuckets } from '../../../lib/metrics/latency-buckets.ts';
-import type { GatewayInstance } from '../gateway-route.ts';
+import type { GatewayInstance } from '../../../routing/gateway-route.ts';
 import type { Upstreams } from '../instances/upstreams.ts';
 import type { Traffic } from './traffic.ts';
 

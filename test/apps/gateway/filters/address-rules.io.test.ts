@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { AddressRules } from '../../../../src/apps/gateway/filters/address-rules.ts';
 import { planSettings } from '../../../../src/apps/gateway/plan/plan-settings.ts';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import { AddressRules } from '../../../../src/routing/filters/address-rules.ts';
 import { startInstance } from '../proxy/gateway-fixture.ts';
 import { startBySettings } from './filters-fixture.ts';
 

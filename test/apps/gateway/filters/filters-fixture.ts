@@ -1,8 +1,8 @@
 import { onTestFinished } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { serveGateway, type GatewayOptions } from '../../../../src/apps/gateway/serve-gateway.ts';
-import { checkSettings } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
+import { checkSettings } from '../../../../src/routing/checking/check-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
 
 /** Starts a gateway from a configuration as users write it. Returns its URL. */

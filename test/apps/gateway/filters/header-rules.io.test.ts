@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
 import { PlainClient, startInstance } from '../proxy/gateway-fixture.ts';
 import { startBySettings } from './filters-fixture.ts';
 

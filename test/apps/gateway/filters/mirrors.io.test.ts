@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { compileFilters } from '../../../../src/apps/gateway/filters/compile-filters.ts';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
 import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway-report.ts';
 import { totalOf } from '../../../../src/lib/metrics/latency-buckets.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import { compileFilters } from '../../../../src/routing/filters/compile-filters.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { until } from '../../../support/until.ts';
 import { metricsUrlOf, startInstance } from '../proxy/gateway-fixture.ts';

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { RouteTable } from '../../../../src/apps/gateway/gateway-route.ts';
-import type { RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { ApiUsage } from '../../../../src/apps/gateway/guards/create-guard.ts';
-import { compileSteps } from '../../../../src/apps/gateway/routes/compile-settings.ts';
-import { atOnce } from '../../../../src/apps/gateway/routes/slices.ts';
 import { metricsText } from '../../../../src/lib/metrics/metrics-text.ts';
+import type { RouteTable } from '../../../../src/routing/gateway-route.ts';
+import type { RouteSettings } from '../../../../src/routing/gateway-settings.ts';
+import { compileSteps } from '../../../../src/routing/routes/compile-settings.ts';
+import { atOnce } from '../../../../src/routing/routes/slices.ts';
 import { bearer, routeWith, startGate } from './guard-fixture.ts';
 
 const KEY = 'a-key-of-thirty-two-characters-or-more';

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { GatewayRoute, RouteGuards } from '../../../../src/apps/gateway/gateway-route.ts';
 import type { CallerSettings } from '../../../../src/apps/gateway/guards/caller-authenticator.ts';
 import { createGuard, type GatewayGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import type { GatewayRoute, RouteGuards } from '../../../../src/routing/gateway-route.ts';
 import { clientOf, setUp } from '../../../client/fixture.ts';
 import type { ScriptedCluster } from '../../../client/scripted-cluster.ts';
 import { listen } from '../../../service/fixture.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { RateLimit } from '../../../../src/apps/gateway/gateway-route.ts';
 import { addressBlock } from '../../../../src/apps/gateway/guards/address-block.ts';
 import { TokenBuckets } from '../../../../src/apps/gateway/guards/limits/token-buckets.ts';
+import type { RateLimit } from '../../../../src/routing/gateway-route.ts';
 import { clientOf } from '../../../client/fixture.ts';
 import { bearer, startGate, type TestGate } from './guard-fixture.ts';
 

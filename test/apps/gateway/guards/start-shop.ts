@@ -1,11 +1,11 @@
 import type { Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
 
 /** Starts a shop behind a gateway with this configuration. Returns the gateway's URL. */
 export async function startShop(client: Client, settings: GatewaySettings, log?: Writable): Promise<string> {

@@ -4,8 +4,8 @@ import { createServer as createSecureServer, Server as SecureServer } from 'node
 import type { AddressInfo } from 'node:net';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, SignJWT } from 'jose';
 import { onTestFinished } from 'vitest';
-import type { IssuerSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { KeyedCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
+import type { IssuerSettings } from '../../../../src/routing/gateway-settings.ts';
 
 export const AUDIENCE = 'shop';
 

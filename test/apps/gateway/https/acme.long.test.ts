@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test, afterAll, vi } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { HostState } from '../../../../src/apps/gateway/https/acme/acme-store.ts';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { clientOf, setUp } from '../../../client/fixture.ts';
 import { requestSecurely, CA } from '../../../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { expect, onTestFinished, test } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { CallerSettings } from '../../../../src/apps/gateway/guards/caller-authenticator.ts';
 import { createGuard } from '../../../../src/apps/gateway/guards/create-guard.ts';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
 import {
   createAuthority,
   issueCertificate,
   type KeyedCertificate,
 } from '../../../../src/lib/x509/issue-certificate.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { requestSecurely, writeCertificate } from '../../../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';

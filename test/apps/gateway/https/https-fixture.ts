@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import {
   type Gateway,
   type GatewayOptions,
   serveGateway,
 } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
 
 /** Starts a gateway from a configuration as users write it. It is closed at the end of the test. */

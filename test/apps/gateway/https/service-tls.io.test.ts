@@ -6,12 +6,12 @@ import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import type { TLSSocket, TlsOptions } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { ServiceSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import {
   type CertificateRequest,
   createAuthority,
   issueCertificate,
 } from '../../../../src/lib/x509/issue-certificate.ts';
+import type { ServiceSettings } from '../../../../src/routing/gateway-settings.ts';
 import type { Service } from '../../../../src/service/service.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { CA, writeCertificate } from '../../../lib/tls/certificate-files.ts';

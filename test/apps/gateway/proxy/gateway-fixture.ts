@@ -3,12 +3,12 @@ import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 import { type AddressInfo, connect, createServer as createPlainServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { GatewayRoute, GatewayService, RouteTable } from '../../../../src/apps/gateway/gateway-route.ts';
 import {
   type Gateway,
   type GatewayOptions,
   serveGateway,
 } from '../../../../src/apps/gateway/serve-gateway.ts';
+import type { GatewayRoute, GatewayService, RouteTable } from '../../../../src/routing/gateway-route.ts';
 import { METRICS_PORT_HEADER } from '../../../../src/service/gateway-views.ts';
 import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
@@ -51,6 +51,7 @@ export function tableOf(settings: TestSettings): RouteTable {
     ...(transfersMax !== undefined && { transfersMax }),
     find: ({ path }) =>
       routes[names.findIndex((name) => path === `/${name}` || path.startsWith(`/${name}/`))],
+    settings: {},
     serviceOf: (name) => ({
       name,
       urls: services[name] ?? [],

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { redirectAddress } from '../../../../src/apps/gateway/proxy/redirect-address.ts';
-import { readTarget } from '../../../../src/apps/gateway/request-target.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
+import type { RouteSettings } from '../../../../src/routing/gateway-settings.ts';
+import { readTarget } from '../../../../src/routing/request-target.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
 import { startBySettings } from '../filters/filters-fixture.ts';
 
 /** Returns the location to which a route redirects a URL. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sampleRequest } from '../../../../src/apps/gateway/plan/sample-request.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
+import { sampleRequest } from '../../../../src/routing/sample-request.ts';
 
 const table = compileSettings(
   {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { RoutedRequest } from '../../../../src/apps/gateway/gateway-route.ts';
-import type { GatewaySettings, RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { planSettings } from '../../../../src/apps/gateway/plan/plan-settings.ts';
-import { compileSettings, compileSteps } from '../../../../src/apps/gateway/routes/compile-settings.ts';
-import { atOnce } from '../../../../src/apps/gateway/routes/slices.ts';
+import type { RoutedRequest } from '../../../../src/routing/gateway-route.ts';
+import type { GatewaySettings, RouteSettings } from '../../../../src/routing/gateway-settings.ts';
+import { compileSettings, compileSteps } from '../../../../src/routing/routes/compile-settings.ts';
+import { atOnce } from '../../../../src/routing/routes/slices.ts';
 
 function table(settings: GatewaySettings): ReturnType<typeof compileSettings> {
   return compileSettings(settings, { revision: 7 });

@@ -7,6 +7,7 @@ import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { startService } from '../../../service/fixture.ts';
+import { storeUnchecked } from '../../../support/store-unchecked.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { ALLOW_ALL } from '../allow-all.ts';
@@ -41,7 +42,7 @@ test('gateways watch the store, keep the last valid configuration, and can start
   await reached(1);
   expect(live.table.routes.map(({ name }) => name)).toEqual(['/a']);
 
-  await client.gateway.apply({ rotues: [] }, { base: 1 });
+  await storeUnchecked(client, { rotues: [] }, 1);
   await until(WAIT, () => live.problem);
   expect(live.problem).toContain('revision 2 of the configuration: rotues: there is no such field');
   expect(live.table.revision).toBe(1);
@@ -122,7 +123,7 @@ test('a gateway is not ready until it knows its configuration, which may be that
 test('a gateway that rejects the only configuration uses its cached one, but never the default routes', async () => {
   const running = await followSettings(client, { keep, startMs: TIMEOUT_MS });
   await until(WAIT, () => readCachedSettings(keep));
-  await client.gateway.apply({ rotues: [] }, { base: 0 });
+  await storeUnchecked(client, { rotues: [] }, 0);
   await until(WAIT, async () => (await readCachedSettings(keep)) === undefined);
   const started = await followSettings(client, { startMs: TIMEOUT_MS });
   writeFileSync(`${keep}.other`, JSON.stringify({ revision: 7, document: '{}' }));
@@ -155,7 +156,7 @@ test("without a configuration, a gateway publishes only Kvorum's own shop, and w
     Promise.all(['users', 'products'].map(async (name) => (await fetch(`${gateway.url}/v1/${name}`)).status));
   await expect.poll(statuses).toEqual([503, 200]);
   expect(await (await fetch(`${gateway.url}/openapi.json`)).text()).not.toContain('/internal');
-  await client.gateway.apply({ routes: [], sharedKey: true }, { base: 0 });
+  await storeUnchecked(client, { routes: [], sharedKey: true }, 0);
   await expect.poll(statuses).toEqual([404, 404]);
   await client.gateway.apply({ shop: true }, { base: 1 });
   await expect.poll(statuses).toEqual([200, 200]);
@@ -168,7 +169,7 @@ test('a gateway serves a stored configuration that loses a guard, although `appl
     { path: '/admin/*', to: 'app', allow: '10.0.0.0/8' },
     { host: 'a.test', to: 'app' },
   ];
-  await client.gateway.apply({ routes }, { base: 0 });
+  await storeUnchecked(client, { routes }, 0);
   const live = await followSettings(client);
   live.close();
   expect([live.table.revision, live.problem]).toEqual([1, undefined]);

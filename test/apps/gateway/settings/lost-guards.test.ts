@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { RoutedRequest } from '../../../../src/apps/gateway/gateway-route.ts';
-import type { GatewaySettings, RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import type { RoutedRequest } from '../../../../src/routing/gateway-route.ts';
+import type { GatewaySettings, RouteSettings } from '../../../../src/routing/gateway-settings.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
 import { cases } from '../../../support/cases.ts';
 
 const policies = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inMatchingOrder } from '../../../../src/apps/gateway/plan/matching-order.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
 
 test('routes are listed in matching order', () => {
   const to = 'web';

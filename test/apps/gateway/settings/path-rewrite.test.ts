@@ -1,14 +1,11 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { RouteSettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { explainAddress } from '../../../../src/apps/gateway/plan/explain-address.ts';
-import { readTarget } from '../../../../src/apps/gateway/request-target.ts';
-import { compileSettings } from '../../../../src/apps/gateway/routes/compile-settings.ts';
-import { clientPathsOf } from '../../../../src/apps/gateway/routes/path-rewrite.ts';
-import {
-  checkSettings,
-  findSettingsErrors,
-} from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
+import { checkSettings, findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import type { RouteSettings } from '../../../../src/routing/gateway-settings.ts';
+import { readTarget } from '../../../../src/routing/request-target.ts';
+import { compileSettings } from '../../../../src/routing/routes/compile-settings.ts';
+import { clientPathsOf } from '../../../../src/routing/routes/path-rewrite.ts';
 
 const rule = (from: string, to: string): RouteSettings => ({ rewrite: [{ from, to }] });
 const V2: RouteSettings = { path: '/api/*', rewrite: '/v2/*' };

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { explainAddress } from '../../../../src/apps/gateway/plan/explain-address.ts';
 import { matchingRoutes } from '../../../../src/apps/gateway/plan/explain-request.ts';
 import { planSettings } from '../../../../src/apps/gateway/plan/plan-settings.ts';
-import { sampleRequest } from '../../../../src/apps/gateway/plan/sample-request.ts';
-import { SHOP_ROUTES } from '../../../../src/apps/gateway/routes/shop-route-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
+import { SHOP_ROUTES } from '../../../../src/routing/routes/shop-route-settings.ts';
+import { sampleRequest } from '../../../../src/routing/sample-request.ts';
 
 const LIVE: GatewaySettings = {
   routes: [

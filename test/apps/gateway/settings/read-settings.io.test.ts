@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
-import { isPath } from '../../../../src/apps/gateway/settings/checking/string-formats.ts';
 import {
   readSettings,
   type ReadSettingsOptions,
 } from '../../../../src/apps/gateway/settings/reading/read-settings.ts';
+import { findSettingsErrors } from '../../../../src/routing/checking/check-settings.ts';
+import { isPath } from '../../../../src/routing/checking/string-formats.ts';
 
 function errorsOf(content: string | Uint8Array, options?: Omit<ReadSettingsOptions, 'file'>): string {
   try {

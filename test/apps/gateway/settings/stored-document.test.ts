@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readSettings } from '../../../../src/apps/gateway/settings/reading/read-settings.ts';
-import { settingsIn } from '../../../../src/apps/gateway/settings/stored-document.ts';
+import { settingsIn } from '../../../../src/routing/stored-document.ts';
 
 const flag = fc.option(fc.boolean(), { nil: undefined });
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { followSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
 import { ALLOW_ALL } from '../../../apps/gateway/allow-all.ts';
+import { storeUnchecked } from '../../../support/store-unchecked.ts';
 import { until } from '../../../support/until.ts';
 import { start } from '../../run-cli.ts';
 import { createSettingsFixture } from './gateway/settings-fixture.ts';
@@ -170,13 +171,13 @@ test('plan and rollback also list changes outside the routes', async () => {
     stderr: expect.stringContaining('there is no configuration revision 99'),
   });
   // Another release may have accepted a configuration that this release rejects.
-  await client.gateway.apply({ rotues: [] }, { base: 3 });
+  await storeUnchecked(client, { rotues: [] }, 3);
   await client.gateway.apply({ routes: [] }, { base: 4 });
   expect(await gateway('rollback', '4')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('revision 4: rotues: there is no such field'),
   });
-  await client.gateway.apply({ routes: [{ to: 'a', timeout: 'long' }] }, { base: 5 });
+  await storeUnchecked(client, { routes: [{ to: 'a', timeout: 'long' }] }, 5);
   expect(await gateway('apply', file)).toMatchObject({
     status: 0,
     stderr: expect.stringContaining(

@@ -7,9 +7,9 @@ import { createServer, type IncomingMessage, type RequestListener } from 'node:h
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { BUILT_IN_AUTH_METHODS } from '../../../../src/apps/gateway/auth-methods.ts';
 import { PAGE_PATH } from '../../../../src/apps/gateway/built-in-page.ts';
 import { holderFingerprint } from '../../../../src/lib/base/certificate-revocation.ts';
+import { BUILT_IN_AUTH_METHODS } from '../../../../src/routing/auth-methods.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { REQUESTS_PATH } from '../../../../src/service/handled-request.ts';
 import { join } from '../../../../src/service/join.ts';

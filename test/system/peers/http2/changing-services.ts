@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { type Gateway, serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { LiveSettings } from '../../../../src/apps/gateway/settings/live-settings.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/x509/issue-certificate.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { ALLOW_ALL } from '../../../apps/gateway/allow-all.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { type Instance, startCrashing, startEcho, type StartInstance, startWeb } from './instances.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
+import type { GatewaySettings } from '../../../../src/routing/gateway-settings.ts';
 import { PlainClient, startInstance } from '../../../apps/gateway/proxy/gateway-fixture.ts';
 import { Callers } from './callers.ts';
 import { startInstances, useGatewayDeployment } from './gateway-fixture.ts';

@@ -1,10 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import type { Client } from '../../../../client/client.ts';
 import { DAY_MS } from '../../../../lib/base/time-units.ts';
+import type { GatewayRoute, RateLimit } from '../../../../routing/gateway-route.ts';
+import { rateLimitText } from '../../../../routing/units.ts';
 import type { GatewayCaller } from '../../../../service/caller.ts';
 import { Problem } from '../../../shared/problem.ts';
-import type { GatewayRoute, RateLimit } from '../../gateway-route.ts';
-import { rateLimitText } from '../../units.ts';
 import { addressBlock } from '../address-block.ts';
 import { DailyQuotas } from './daily-quotas.ts';
 import { GatewayCount } from './gateway-count.ts';

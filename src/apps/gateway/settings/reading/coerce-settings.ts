@@ -1,7 +1,7 @@
+import { pointerSegments } from '../../../../lib/schema/json-pointer.ts';
 import { readYesNo } from '../../../../lib/text/read-yes-no.ts';
-import { pointerSegments } from '../../../shared/json-pointer.ts';
-import { schemaFindings } from '../checking/settings-schema.ts';
-import { withoutFixedFields } from '../stored-document.ts';
+import { schemaFindings } from '../../../../routing/checking/settings-schema.ts';
+import { withoutFixedFields } from '../../../../routing/stored-document.ts';
 
 /**
  * Coerces configuration values to the expected type where the intent is unambiguous, such as `yes` to true, `95%` to a

@@ -3,7 +3,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { errorMessage } from '../../../../lib/base/errors.ts';
 import { SettingsError, type SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import type { GatewaySettings } from '../../gateway-settings.ts';
+import type { GatewaySettings } from '../../../../routing/gateway-settings.ts';
 import { loadSettings } from './load-settings.ts';
 
 /** The configuration, or the errors in the file. */

@@ -6,6 +6,7 @@ import { StoreError } from '../../../../../src/lib/base/errors.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
 import { storeJobWithSteps } from '../../../../support/job-with-steps.ts';
+import { storeUnchecked } from '../../../../support/store-unchecked.ts';
 import { until } from '../../../../support/until.ts';
 import { start, run } from '../../../run-cli.ts';
 
@@ -111,7 +112,7 @@ test('the upgrade check fails on a route that hides a guard, and on scopes witho
   await using client = connect(endpoints);
   const check = async (routes: readonly object[], base: number) => {
     const policies = { admins: { auth: 'session', scopes: ['admin'] } };
-    await client.gateway.apply({ routes, policies }, { base });
+    await storeUnchecked(client, { routes, policies }, base);
     const { status, stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
     return { status, ...(JSON.parse(stdout) as Check[]).find((each) => each.check === 'guards') };
   };
@@ -125,6 +126,4 @@ test('the upgrade check fails on a route that hides a guard, and on scopes witho
     state: 'wait',
     detail: expect.stringContaining('the policy admins has `scopes` and no issuer'),
   });
-  const rollback = await run(['gateway', 'rollback', '1', '--yes'], { endpoints });
-  expect(rollback.stderr).toContain('routes[1]: takes requests');
 });

@@ -1,13 +1,13 @@
-import { isObject } from '../../../../lib/base/is-object.ts';
-import { type FieldPath, SettingsError, type SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import type { GatewaySettings } from '../../gateway-settings.ts';
-import { atOnce, type Slices } from '../../routes/slices.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+import { type FieldPath, SettingsError, type SettingsIssue } from '../../lib/config/settings-error.ts';
+import type { GatewaySettings } from '../gateway-settings.ts';
+import { atOnce, type Slices } from '../routes/slices.ts';
 import { Ambiguities } from './ambiguities.ts';
+import { ineffectiveScopeErrors } from './ineffective-scopes.ts';
 import { lostGuardErrors } from './lost-guards.ts';
 import { nameErrors } from './name-errors.ts';
 import { routeErrors } from './route-errors.ts';
 import { schemaErrors } from './schema-errors.ts';
-import { sessionScopeErrors } from './session-scopes.ts';
 import { asSettings } from './settings-schema.ts';
 
 export interface CheckOptions {
@@ -36,7 +36,7 @@ function* validationSteps(value: unknown, options: CheckOptions): Slices<readonl
   yield;
   const errors = [...issues, ...unknownNames, ...(yield* routeErrors(settings, ambiguities))];
   if (errors.length > 0 || options.isStored === true) return errors;
-  return [...sessionScopeErrors(settings), ...lostGuardErrors(settings)];
+  return [...ineffectiveScopeErrors(settings), ...lostGuardErrors(settings)];
 }
 
 /**

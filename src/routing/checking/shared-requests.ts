@@ -1,6 +1,6 @@
-import type { RoutedRequest } from '../../gateway-route.ts';
-import { type IndexedRoute, VERSION_HEADER } from '../../routes/path-tree.ts';
-import { matchesRequest, type RouteMatch } from '../../routes/route-match.ts';
+import type { RoutedRequest } from '../gateway-route.ts';
+import { type IndexedRoute, VERSION_HEADER } from '../routes/path-tree.ts';
+import { matchesRequest, type RouteMatch } from '../routes/route-match.ts';
 
 /** Stands for each host label, path segment, method or version that no route names. No configuration can contain it. */
 const UNNAMED = '\0';

@@ -3,13 +3,13 @@
 import { METHODS } from 'node:http';
 import { isIP } from 'node:net';
 import { type TString, Type } from 'typebox';
-import { nearestWord } from '../../../../lib/base/nearest-word.ts';
-import { type DurationRule, describeDurations, durationWithin } from '../../../../lib/text/duration.ts';
-import { readSize, SIZES } from '../../../../lib/text/size.ts';
-import { parseTimestamp } from '../../../../lib/text/timestamp.ts';
-import { isChangeable } from '../../filters/header-rules.ts';
-import { parseTokenLocation } from '../../token-locations.ts';
-import { CACHE_DURATION_RANGE, readRateLimit, TIMEOUT_RANGE } from '../../units.ts';
+import { nearestWord } from '../../lib/base/nearest-word.ts';
+import { type DurationRule, describeDurations, durationWithin } from '../../lib/text/duration.ts';
+import { readSize, SIZES } from '../../lib/text/size.ts';
+import { parseTimestamp } from '../../lib/text/timestamp.ts';
+import { isChangeable } from '../filters/header-rules.ts';
+import { parseTokenLocation } from '../parse-token-location.ts';
+import { CACHE_DURATION_RANGE, readRateLimit, TIMEOUT_RANGE } from '../units.ts';
 import {
   asciiHost,
   hasParameter,

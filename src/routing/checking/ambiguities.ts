@@ -1,7 +1,7 @@
-import { nearestWord } from '../../../../lib/base/nearest-word.ts';
-import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import type { RouteSettings } from '../../gateway-settings.ts';
-import { listOf } from '../../units.ts';
+import { nearestWord } from '../../lib/base/nearest-word.ts';
+import type { SettingsIssue } from '../../lib/config/settings-error.ts';
+import type { RouteSettings } from '../gateway-settings.ts';
+import { listOf } from '../units.ts';
 
 /** Top-level sections of the configuration whose keys are names to which routes and policies refer. */
 export type NamingGroup = 'policies' | 'issuers' | 'services';

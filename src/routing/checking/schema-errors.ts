@@ -1,7 +1,7 @@
-import { nearestWord } from '../../../../lib/base/nearest-word.ts';
-import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import { describeSchemaError } from '../../../shared/describe-schema-error.ts';
-import { pointerSegments } from '../../../shared/json-pointer.ts';
+import { nearestWord } from '../../lib/base/nearest-word.ts';
+import type { FieldPath, SettingsIssue } from '../../lib/config/settings-error.ts';
+import { describeSchemaError } from '../../lib/schema/describe-schema-error.ts';
+import { pointerSegments } from '../../lib/schema/json-pointer.ts';
 import { type SchemaFinding, schemaFindings, groupOf } from './settings-schema.ts';
 
 const TYPES: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-import { readSize } from '../../../lib/text/size.ts';
+import { readSize } from '../../lib/text/size.ts';
 import type { ErrorPages, ForwardAuthRules, RouteFilters, RouteTarget } from '../gateway-route.ts';
 import type { FilterSettings, ForwardAuthSettings, GatewaySettings } from '../gateway-settings.ts';
 import { listOf, parseOrThrow, readTimeout } from '../units.ts';

@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
-import { PLACEHOLDER } from '../../routes/path-rewrite.ts';
+import { PLACEHOLDER } from '../routes/path-rewrite.ts';
 
 /** Whether the text is a host such as `shop.example.com`, or `*.example.com` for all subdomains. */
 export function isHost(text: string): boolean {

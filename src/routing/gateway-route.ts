@@ -1,14 +1,15 @@
 /** Compiled routes as the gateway uses them: defaults applied, policies merged, durations and sizes as numbers. */
 
-import type { BalancingLimits } from '../../http/balancing/balancing-limits.ts';
-import type { Instance } from '../../http/balancing/instance.ts';
-import type { PolicyName } from '../../http/balancing/policy.ts';
+import type { BalancingLimits } from '../http/balancing/balancing-limits.ts';
+import type { Instance } from '../http/balancing/instance.ts';
+import type { PolicyName } from '../http/balancing/policy.ts';
 import type { AddressList } from './filters/address-list.ts';
 import type { AddressRules } from './filters/address-rules.ts';
 import type {
   AcmeSettings,
   CertificateSettings,
   ConsumerSettings,
+  GatewaySettings,
   IssuerSettings,
   ServiceProtocol,
   ServiceTlsSettings,
@@ -207,8 +208,8 @@ export interface RouteTable {
    */
   readonly findBypassed?: (route: GatewayRoute, request: RoutedRequest) => GatewayRoute | undefined;
   readonly routes: readonly GatewayRoute[];
-  /** Describes the parts of the configuration that are valid, but cannot do what they say. */
-  readonly findWarnings?: () => readonly string[];
+  /** The configuration that the table was compiled from. */
+  readonly settings: GatewaySettings;
   /** Routes that differ from another route only in API version, so that the `api-version` header selects between them. */
   readonly versioned: ReadonlySet<GatewayRoute>;
   serviceOf(name: string): GatewayService;

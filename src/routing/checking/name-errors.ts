@@ -1,9 +1,9 @@
-import { nearestWord } from '../../../../lib/base/nearest-word.ts';
-import type { FieldPath, SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import { BUILT_IN_AUTH_METHODS } from '../../auth-methods.ts';
-import type { GatewaySettings, RouteSettings } from '../../gateway-settings.ts';
-import { SHOP_ROUTES } from '../../routes/shop-route-settings.ts';
-import { listOf } from '../../units.ts';
+import { nearestWord } from '../../lib/base/nearest-word.ts';
+import type { FieldPath, SettingsIssue } from '../../lib/config/settings-error.ts';
+import { BUILT_IN_AUTH_METHODS } from '../auth-methods.ts';
+import type { GatewaySettings, RouteSettings } from '../gateway-settings.ts';
+import { SHOP_ROUTES } from '../routes/shop-route-settings.ts';
+import { listOf } from '../units.ts';
 import type { Ambiguities, NamingGroup } from './ambiguities.ts';
 import { isAddress } from './string-formats.ts';
 

@@ -1,5 +1,5 @@
 import type { GatewayRoute, RoutedRequest } from '../gateway-route.ts';
-import { listsOrigin } from '../guards/cors.ts';
+import { listsOrigin } from '../lists-origin.ts';
 
 /**
  * Headers that a request may have although its preflight does not list them: CORS-safelisted ones (Fetch standard),

@@ -1,14 +1,14 @@
 /** Finds unguarded routes that take requests from a guarded route to the same service. */
 
-import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import type { GatewayRoute } from '../../gateway-route.ts';
-import type { GatewaySettings } from '../../gateway-settings.ts';
-import { accessRulesOf } from '../../routes/bypass-check.ts';
-import { mergePolicies } from '../../routes/compile-route.ts';
-import { allRoutes, compileSettings } from '../../routes/compile-settings.ts';
-import type { IndexedRoute } from '../../routes/path-tree.ts';
-import { routeMatch } from '../../routes/route-match.ts';
-import { listOf } from '../../units.ts';
+import type { SettingsIssue } from '../../lib/config/settings-error.ts';
+import type { GatewayRoute } from '../gateway-route.ts';
+import type { GatewaySettings } from '../gateway-settings.ts';
+import { accessRulesOf } from '../routes/bypass-check.ts';
+import { mergePolicies } from '../routes/compile-route.ts';
+import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
+import type { IndexedRoute } from '../routes/path-tree.ts';
+import { routeMatch } from '../routes/route-match.ts';
+import { listOf } from '../units.ts';
 import { sharedRequests } from './shared-requests.ts';
 
 interface PositionedRoute extends IndexedRoute {

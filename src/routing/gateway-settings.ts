@@ -3,7 +3,7 @@
  * are strings such as `500ms` or `15s`, and sizes such as `1MiB`.
  */
 
-import type { PolicyName } from '../../http/balancing/policy.ts';
+import type { PolicyName } from '../http/balancing/policy.ts';
 
 export interface GatewaySettings {
   /** Routes: only the shop's by default. The most specific match wins, regardless of its position in the list. */

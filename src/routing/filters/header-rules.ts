@@ -1,4 +1,4 @@
-import { PROXY_CONTROLLED_FIELDS } from '../../../http/field-names.ts';
+import { PROXY_CONTROLLED_FIELDS } from '../../http/field-names.ts';
 import type { HeaderRules, RouteFilters } from '../gateway-route.ts';
 import type { FilterSettings, HeaderSettings } from '../gateway-settings.ts';
 import { listOf } from '../units.ts';

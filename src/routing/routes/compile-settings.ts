@@ -1,5 +1,5 @@
-import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import { durationWithin } from '../../../lib/text/duration.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { durationWithin } from '../../lib/text/duration.ts';
 import { AddressList } from '../filters/address-list.ts';
 import {
   canonicalName,
@@ -10,7 +10,6 @@ import {
 } from '../filters/header-rules.ts';
 import type { GatewayService, HttpsRules, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings, HttpsSettings, RouteSettings, ServiceSettings } from '../gateway-settings.ts';
-import { settingsWarnings } from '../settings/checking/settings-warnings.ts';
 import { CACHE_DURATION_RANGE, parseOrThrow, readTimeout } from '../units.ts';
 import { compileBypassCheck } from './bypass-check.ts';
 import { compileRoute, nameOf } from './compile-route.ts';
@@ -90,7 +89,7 @@ export function* compileSteps(
     find: (request) => index.find(request),
     ...(findBypassed !== undefined && { findBypassed }),
     routes: Array.from(routes.values(), ({ route }) => route),
-    findWarnings: () => settingsWarnings(settings, table),
+    settings,
     versioned: index.versioned,
     serviceOf,
     trustedProxies: settings.trustedProxies ?? [],

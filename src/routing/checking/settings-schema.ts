@@ -4,8 +4,8 @@ import { type TProperties, type TSchema, Type } from 'typebox';
 import { Compile } from 'typebox/compile';
 import type { TLocalizedValidationError } from 'typebox/error';
 import { Settings as TypeboxSettings } from 'typebox/system';
-import { schemaAt } from '../../../shared/json-pointer.ts';
-import { isChangeable } from '../../filters/header-rules.ts';
+import { schemaAt } from '../../lib/schema/json-pointer.ts';
+import { isChangeable } from '../filters/header-rules.ts';
 import type {
   AcmeSettings,
   CertificateSettings,
@@ -23,7 +23,7 @@ import type {
   SampleSettings,
   ServiceSettings,
   ServiceTlsSettings,
-} from '../../gateway-settings.ts';
+} from '../gateway-settings.ts';
 import * as form from './text-types.ts';
 
 const FINDINGS_MAX = 100;

@@ -1,13 +1,13 @@
 /** Finds policies whose `scopes` seem to restrict other callers, although only an issuer's tokens have scopes. */
 
-import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import { hasIssuer } from '../../auth-methods.ts';
-import type { GatewaySettings, PolicySettings } from '../../gateway-settings.ts';
-import { mergePolicies } from '../../routes/compile-route.ts';
-import { listOf } from '../../units.ts';
+import type { SettingsIssue } from '../../lib/config/settings-error.ts';
+import { hasIssuer } from '../auth-methods.ts';
+import type { GatewaySettings, PolicySettings } from '../gateway-settings.ts';
+import { mergePolicies } from '../routes/compile-route.ts';
+import { listOf } from '../units.ts';
 
 /** Policies that a route combines, and that have `scopes` beside `session`, or without an issuer. */
-export interface SessionScopes {
+export interface IneffectiveScopes {
   /** Position of the first route that uses them. */
   readonly position: number;
   readonly policies: readonly string[];
@@ -16,8 +16,8 @@ export interface SessionScopes {
 }
 
 /** Returns each such combination of policies once. With an issuer, `roles` decides, even as an empty list. */
-export function findSessionScopes(settings: GatewaySettings): readonly SessionScopes[] {
-  const found = new Map<string, SessionScopes>();
+export function findIneffectiveScopes(settings: GatewaySettings): readonly IneffectiveScopes[] {
+  const found = new Map<string, IneffectiveScopes>();
   for (const [position, route] of (settings.routes ?? []).entries()) {
     const admits = admittedCallers(mergePolicies(route, settings));
     const policies = listOf(route.use);
@@ -26,21 +26,25 @@ export function findSessionScopes(settings: GatewaySettings): readonly SessionSc
   return [...found.values()];
 }
 
-function admittedCallers({ auth, roles, scopes = [] }: PolicySettings): SessionScopes['admits'] | undefined {
+function admittedCallers({
+  auth,
+  roles,
+  scopes = [],
+}: PolicySettings): IneffectiveScopes['admits'] | undefined {
   const methods = listOf(auth);
   if (scopes.length === 0) return undefined;
   if (!hasIssuer(methods)) return 'none';
   return methods.includes('session') && roles === undefined ? 'all' : undefined;
 }
 
-const DETAILS: Readonly<Record<SessionScopes['admits'], string>> = {
+const DETAILS: Readonly<Record<IneffectiveScopes['admits'], string>> = {
   all: 'sessions have no `scopes`, so anyone who registers in the shop would pass; add `roles`, or `roles: []` if sessions need none',
   none: '`scopes` needs an issuer in `auth`, because sessions, API keys and certificates have none; require `roles` instead',
 };
 
 /** @param settings - without other errors */
-export function sessionScopeErrors(settings: GatewaySettings): readonly SettingsIssue[] {
-  return findSessionScopes(settings).map(({ position, policies, admits }) => ({
+export function ineffectiveScopeErrors(settings: GatewaySettings): readonly SettingsIssue[] {
+  return findIneffectiveScopes(settings).map(({ position, policies, admits }) => ({
     path: policies.length === 1 ? ['policies', ...policies, 'scopes'] : ['routes', position, 'use'],
     detail: DETAILS[admits],
   }));

@@ -1,10 +1,10 @@
-import type { SettingsIssue } from '../../../../lib/config/settings-error.ts';
-import { parseTimestamp } from '../../../../lib/text/timestamp.ts';
-import type { GatewaySettings, RouteSettings } from '../../gateway-settings.ts';
-import { compileRewrite, PLACEHOLDER } from '../../routes/path-rewrite.ts';
-import { compareMatches, matchKey, type RouteMatch, routeMatch } from '../../routes/route-match.ts';
-import type { Slices } from '../../routes/slices.ts';
-import { listOf } from '../../units.ts';
+import type { SettingsIssue } from '../../lib/config/settings-error.ts';
+import { parseTimestamp } from '../../lib/text/timestamp.ts';
+import type { GatewaySettings, RouteSettings } from '../gateway-settings.ts';
+import { compileRewrite, PLACEHOLDER } from '../routes/path-rewrite.ts';
+import { compareMatches, matchKey, type RouteMatch, routeMatch } from '../routes/route-match.ts';
+import type { Slices } from '../routes/slices.ts';
+import { listOf } from '../units.ts';
 import type { Ambiguities } from './ambiguities.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { RoutedRequest } from '../gateway-route.ts';
-import { normalizeHost, readTarget } from '../request-target.ts';
+import type { RoutedRequest } from './gateway-route.ts';
+import { normalizeHost, readTarget } from './request-target.ts';
 
 /**
  * Builds a request from a method and an address, as a gateway would see it. If neither the address nor the headers

@@ -1,6 +1,6 @@
-import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { type DurationRule, durationText, durationWithin, readDuration } from '../../lib/text/duration.ts';
+import { TIMER_MS_MAX } from '../lib/base/cap-timer-delays.ts';
+import { StoreError } from '../lib/base/errors.ts';
+import { type DurationRule, durationText, durationWithin, readDuration } from '../lib/text/duration.ts';
 import type { RateLimit } from './gateway-route.ts';
 
 /** Valid range of request timeouts. */

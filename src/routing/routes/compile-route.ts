@@ -1,12 +1,12 @@
-import { GRPC_TIMEOUT_MS } from '../../../http/grpc.ts';
-import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import { readSize } from '../../../lib/text/size.ts';
-import { parseTimestamp } from '../../../lib/text/timestamp.ts';
+import { GRPC_TIMEOUT_MS } from '../../http/grpc.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { readSize } from '../../lib/text/size.ts';
+import { parseTimestamp } from '../../lib/text/timestamp.ts';
 import { compileFilters } from '../filters/compile-filters.ts';
 import type { ApiVersion, GatewayRoute, GatewayService, RouteGuards, RouteTarget } from '../gateway-route.ts';
 import type { GatewaySettings, PolicySettings, RouteSettings } from '../gateway-settings.ts';
+import { parseTokenLocation } from '../parse-token-location.ts';
 import { segmentCount } from '../request-target.ts';
-import { parseTokenLocation } from '../token-locations.ts';
 import { listOf, parseOrThrow, readRateLimit, readTimeout } from '../units.ts';
 import { compileRewrite } from './path-rewrite.ts';
 import type { RouteMatch } from './route-match.ts';

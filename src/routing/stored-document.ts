@@ -1,8 +1,8 @@
 /** Converts between a gateway configuration and the document that the store holds. */
 
-import { isRecord } from '../../../lib/base/is-object.ts';
-import { readYesNo } from '../../../lib/text/read-yes-no.ts';
-import type { GatewaySettings } from '../gateway-settings.ts';
+import { isRecord } from '../lib/base/is-object.ts';
+import { readYesNo } from '../lib/text/read-yes-no.ts';
+import type { GatewaySettings } from './gateway-settings.ts';
 
 /** Parses a stored document without validating it. It may have any value of the fields that `dropFixedFields` names. */
 export function settingsIn({ document }: { readonly document: string }): GatewaySettings {

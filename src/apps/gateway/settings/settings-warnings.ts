@@ -1,23 +1,28 @@
 /** Finds the parts of a configuration that cannot do what they say. They are no errors, so a stored one keeps loading. */
 
-import { nearestWord } from '../../../../lib/base/nearest-word.ts';
+import { nearestWord } from '../../../lib/base/nearest-word.ts';
 import {
   canonicalName,
   headerVariablesIn,
   VARIABLE,
   VARIABLE_NAMES,
   type VariableName,
-} from '../../filters/header-rules.ts';
-import { headerSource } from '../../filters/header-variables.ts';
-import type { GatewayRoute, GatewayService, HeaderRules, RouteTable } from '../../gateway-route.ts';
+} from '../../../routing/filters/header-rules.ts';
+import type {
+  GatewayRoute,
+  GatewayService,
+  HeaderRules,
+  RouteTable,
+} from '../../../routing/gateway-route.ts';
 import type {
   GatewaySettings,
   PolicySettings,
   RouteSettings,
   ServiceSettings,
-} from '../../gateway-settings.ts';
-import { isReserved } from '../../proxy/request-headers.ts';
-import { listOf } from '../../units.ts';
+} from '../../../routing/gateway-settings.ts';
+import { listOf } from '../../../routing/units.ts';
+import { headerSource } from '../filters/header-variables.ts';
+import { isReserved } from '../proxy/request-headers.ts';
 
 /** A variable that is not replaced, and what to write instead. */
 export interface LiteralVariable {
@@ -42,7 +47,8 @@ const ALIASES: Readonly<Partial<Record<VariableName, RegExp>>> = {
 };
 
 /** Returns the warnings about a configuration, one sentence each. */
-export function settingsWarnings(settings: GatewaySettings, table: RouteTable): readonly string[] {
+export function settingsWarnings(table: RouteTable): readonly string[] {
+  const { settings } = table;
   const warnings = [
     ...literalVariables(settings).map(({ variable, advice }) => `sent literally: ${variable}; ${advice}`),
     ...emptyVariables(table),
