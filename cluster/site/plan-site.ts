@@ -25,7 +25,8 @@ import {
   type Program,
   resolveFields,
 } from './resolve-fields.ts';
-import { ACCESS_VARIABLE, planAccess } from './service-access.ts';
+import { findSectionVariables } from './section-variables.ts';
+import { ACCESS_VARIABLE, INHERIT_VARIABLE, planAccess } from './service-access.ts';
 import { PASSWORD_FIELD, planAuthentication, type SiteAuthentication } from './site-authentication.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataDirectoryOf, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
@@ -36,6 +37,8 @@ import type { PlannedProgram } from './supervised-program.ts';
 export interface SiteSources {
   readonly environment: Environment;
   readonly loadProgram: (kind: ProgramKind) => Promise<Program>;
+  /** The gateways' configuration in the store, as JSON, if the caller has read it. */
+  readonly gatewayDocument?: string | undefined;
 }
 
 export interface SitePlan {
@@ -108,8 +111,9 @@ const SHELL_SYNTAX = /[|&;<>$`*?~()]/;
 export async function planSite(
   site: SiteFile,
   placement: LocalPlacement | undefined,
-  { environment, loadProgram }: SiteSources,
+  sources: SiteSources,
 ): Promise<SitePlan> {
+  const { environment } = sources;
   const issues: SettingsIssue[] = [];
   const top = topFields(site);
   for (const { name } of top.values()) {
@@ -125,23 +129,23 @@ export async function planSite(
     ...readVariables(site.directory, top.get('environment-file'), issues),
     ...variablesOf(top.get('environment'), [], issues),
   };
-  if (ACCESS_VARIABLE in variables)
+  for (const name of [ACCESS_VARIABLE, INHERIT_VARIABLE].filter((each) => each in variables))
     issues.push({
       path: [],
-      detail: `sets ${ACCESS_VARIABLE} for all processes; set it in the entry of each service that needs it`,
+      detail: `sets ${name} for all processes; set it in the entry of each service that needs it`,
     });
   const trusted = variables[EXTRA_CA_VARIABLE] ?? environment[EXTRA_CA_VARIABLE];
   const certificates = made && { ...made, trusted };
   // Make all processes trust the site's CA, so that gateways and services can verify the shop's certificates.
   const shared = { ...variables, ...(made && { [EXTRA_CA_VARIABLE]: trustedFile(made.directory) }) };
   const planning: Planning = {
+    ...sources,
     site,
     top,
     nodes,
     placement,
     certificates,
     environment: { ...shared, ...environment },
-    loadProgram,
     users: new Map(),
     issues,
   };
@@ -214,6 +218,7 @@ async function planServices(planning: Planning): Promise<readonly PlannedProgram
     issues.push({ path: [services.name], detail: 'must be a mapping with one field for each service' });
     return [];
   }
+  const sectionVariables = await variablesOfSections(planning);
   const plans: Promise<PlannedProgram>[] = [];
   for (const [name, fields] of Object.entries(services.value)) {
     const path = [services.name, name];
@@ -221,10 +226,23 @@ async function planServices(planning: Planning): Promise<readonly PlannedProgram
     else if (!isRecord(fields)) issues.push({ path, detail: 'must have the field `command`' });
     else if (isHere(planning, fields, path)) {
       const derived = userFields(planning.certificates, { name, fields, path }, planning);
-      plans.push(planProgram(planning, 'service', { name, fields, path, derived }));
+      plans.push(planProgram(planning, 'service', { name, fields, path, derived, sectionVariables }));
     }
   }
   return Promise.all(plans);
+}
+
+/** All hosts get the same variables, so a section counts on whichever host it runs. Its errors are reported there. */
+async function variablesOfSections(planning: Planning): Promise<readonly string[]> {
+  const anywhere = { ...planning, issues: [] };
+  const names: string[] = [];
+  for (const name of ['backups', 'gateway'] as const) {
+    const fields = sectionOf(anywhere, name);
+    if (fields === undefined) continue;
+    const section = { name, fields, path: [name], derived: derivedFields(anywhere, name) };
+    names.push(...(await findSectionVariables(await planProgram(anywhere, name, section), planning)));
+  }
+  return names;
 }
 
 interface Section {
@@ -232,12 +250,14 @@ interface Section {
   readonly fields: Fields;
   readonly path: FieldPath;
   readonly derived: Readonly<Record<string, Derived | undefined>>;
+  /** For a service: the inherited variables that Kvorum's sections use. */
+  readonly sectionVariables?: readonly string[];
 }
 
 async function planProgram(
   { site, top, nodes, placement, certificates, environment, loadProgram, issues }: Planning,
   kind: ProgramKind,
-  { name, fields, path, derived }: Section,
+  { name, fields, path, derived, sectionVariables = [] }: Section,
 ): Promise<PlannedProgram> {
   const program = await loadProgram(kind);
   const shared = Object.fromEntries(
@@ -253,7 +273,8 @@ async function planProgram(
   };
   const isService = kind === 'service';
   const own = variablesOf({ name: 'environment', value: fields['environment'] }, path, issues);
-  const limited = isService ? planAccess({ fields, variables: own, derived, top, environment }) : undefined;
+  const entry = { fields, variables: own, derived };
+  const limited = isService ? planAccess({ ...entry, top, environment, sectionVariables }) : undefined;
   const variables = { ...limited?.unset, ...own };
   const sources = {
     program,

@@ -33,6 +33,7 @@ test('the client works', async () => {
   await client.kv.put('jest', Buffer.from('x'.repeat(5_000)));
   expect((await client.kv.get('jest')).text()).toHaveLength(5_000);
   await expect(client.kv.put('', 'x')).rejects.toBeInstanceOf(StoreError);
+  await expect(client.gateway.apply({ rotues: [] }, { base: 0 })).rejects.toThrow('no such field');
   jest.useFakeTimers();
   await client.kv.put('jest', new Uint8Array([65]));
   jest.useRealTimers();

@@ -57,6 +57,8 @@ const { revision } = await client.kv.put('greeting', 'hi');
 const text: string | undefined = (await client.kv.get('greeting'))?.text();
 const calls = client.machine(counter);
 const { result } = await calls.command({ kind: 'add', name: 'visits', by: 2 });
+const refusal = await client.gateway.apply({ rotues: [] }, { base: 0 }).catch(String);
+if (!String(refusal).includes('no such field')) throw new Error(String(refusal));
 const total: number = result + (await calls.query({ kind: 'read', name: 'visits' })).result;
 for await (const event of client.watch({ key: 'greeting', fromRevision: revision })) {
   console.log(text, event.kind, total);

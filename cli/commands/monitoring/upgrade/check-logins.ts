@@ -1,21 +1,23 @@
-import type { LoadedSite } from '../../../../cluster/site/resolve-site.ts';
 import { formatRequest } from '../../../../cluster/site/service-access.ts';
 import { LOGIN_COLLECTIONS, serviceRoleName } from '../../../../cluster/site/site-roles.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
-import { loadSiteHosts } from './load-site-hosts.ts';
+import type { SiteHosts } from './load-site-hosts.ts';
 import { deniedCheck, type UpgradeCheck } from './upgrade-checks.ts';
 
 type Cli = Pick<CliContext, 'client' | 'call'>;
 
 /** Names the commands that take the collections of better-auth from the roles whose services do not ask for them. */
-export async function checkLogins({ client: { auth }, call }: Cli, file: string): Promise<UpgradeCheck> {
+export async function checkLogins(
+  { client: { auth }, call }: Cli,
+  { file, hosts = [] }: SiteHosts,
+): Promise<UpgradeCheck> {
   const check = 'logins';
   const found = await ifAllowed(Promise.all([auth.users(call), auth.roles(call)]));
   if (found === undefined) return deniedCheck(check);
   const [users, roles] = found;
-  const asking = loginUsersOf((await loadSiteHosts(file)) ?? []);
+  const asking = hosts.flatMap(({ authentication }) => authentication?.loginUsers ?? []);
   const candidates = users
     .filter(({ name }) => !asking.includes(name))
     .map(({ name }) => serviceRoleName(name));
@@ -30,8 +32,4 @@ export async function checkLogins({ client: { auth }, call }: Cli, file: string)
   const request = `A service that uses better-auth needs \`${formatRequest(['better-auth'])}\` in ${file}`;
   const detail = `services can read all login sessions. ${request}. For each other one, run: ${commands.join('; ')}`;
   return { check, state: 'note', detail };
-}
-
-function loginUsersOf(sites: readonly LoadedSite[]): readonly string[] {
-  return sites.flatMap(({ authentication }) => authentication?.loginUsers ?? []);
 }

@@ -3,16 +3,20 @@ import { UNIT, UNIT_PATH } from '../../../../cluster/site/site-files.ts';
 import { SettingsError } from '../../../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { checkBackupKeys } from '../../clusters/backup/check-site-backups.ts';
-import { loadSiteHosts } from './load-site-hosts.ts';
+import type { SiteHosts } from './load-site-hosts.ts';
 import type { UpgradeCheck } from './upgrade-checks.ts';
 
 /** Checks the files that `kvorum init` generated and `install.sh` installed on this host. */
-export async function checkSiteFiles(site: string, unit: string = UNIT_PATH): Promise<UpgradeCheck> {
+export async function checkSiteFiles(
+  { file: site, hosts }: SiteHosts,
+  unit: string = UNIT_PATH,
+): Promise<UpgradeCheck> {
   const check = 'site files';
   if (!existsSync(site)) return { check, state: 'ready', detail: `this host has no ${site}` };
   try {
-    await (await import('../../clusters/up/load-site.ts')).checkHosts(site);
-    for (const host of (await loadSiteHosts(site)) ?? []) await checkBackupKeys(host, { isLocal: false });
+    // This throws the reason, unless the file only lacked a variable of this host.
+    if (hosts === undefined) await (await import('../../clusters/up/load-site.ts')).checkHosts(site);
+    for (const host of hosts ?? []) await checkBackupKeys(host, { isLocal: false });
     const installed = existsSync(unit) ? readFileSync(unit, 'utf8') : UNIT;
     const missing = Array.from(UNIT.matchAll(/^(\w+=).*/gm)).filter(
       ([, name = '']) => !installed.includes(`\n${name}`),

@@ -4,6 +4,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkSiteFiles } from '../../../../cli/commands/monitoring/upgrade/check-site-files.ts';
+import { loadSiteHosts } from '../../../../cli/commands/monitoring/upgrade/load-site-hosts.ts';
 import { createReader } from '../../../client/secrets/readers.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
@@ -18,9 +19,13 @@ function writeSite(text: string): string {
   return dir;
 }
 
+async function checkSite(dir: string): Promise<unknown> {
+  return checkSiteFiles(await loadSiteHosts(join(dir, 'kvorum.yaml')), join(dir, 'unit'));
+}
+
 /** Root may read every file, so under root the check runs as an unprivileged user. */
 async function checkUnprivileged(dir: string): Promise<unknown> {
-  const check = (): Promise<unknown> => checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
+  const check = (): Promise<unknown> => checkSite(dir);
   if (process.geteuid?.() !== 0) return check();
   await check(); // Loads the modules, which that user may be unable to read.
   process.seteuid?.(NOBODY);
@@ -49,7 +54,7 @@ test('an invalid site is reported as invalid, whatever words its error quotes', 
 
 function checkRecipients(recipient: readonly string[]): Promise<unknown> {
   const dir = writeSite(JSON.stringify({ backups: { to: 'backups', recipient } }));
-  return checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
+  return checkSite(dir);
 }
 
 test('a site whose backups have both post-quantum and classic recipients is not ready', async () => {

@@ -1,11 +1,13 @@
 /** A site's service gets only what its entry asks for. */
 
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { OWN_LIBRARY } from '../../../../bench/targets/built-commit.ts';
 import { loadSite } from '../../../../cli/commands/clusters/up/load-site.ts';
+import { checkVariables } from '../../../../cli/commands/monitoring/upgrade/check-variables.ts';
+import { loadSiteHosts } from '../../../../cli/commands/monitoring/upgrade/load-site-hosts.ts';
 import { connectAsNode } from '../../../../cluster/site/known-hosts.ts';
 import { type Running, run } from '../../../cli/run-cli.ts';
 import { setUpNode } from '../../../cli/set-up-node.ts';
@@ -152,8 +154,8 @@ test.each(SOURCES)("no service that has not asked inherits the site's %j", async
   ]);
 });
 
-test('only the entry of a service can ask', async () => {
-  const file = writeSite({ environment: { KVORUM_ACCESS: 'shop-key' }, services: { web: { command: 'a' } } });
+test.each(['KVORUM_ACCESS', 'KVORUM_INHERIT'])('only the entry of a service can set %s', async (name) => {
+  const file = writeSite({ environment: { [name]: 'shop-key' }, services: { web: { command: 'a' } } });
   await expect(loadSite(file)).rejects.toThrow('set it in the entry of each service');
 });
 
@@ -171,4 +173,57 @@ test('a service has only the identity for secrets that its entry names', async (
     undefined,
     'own.key',
   ]);
+});
+
+const SHARED = ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE', 'AWS_REGION', 'BILLING_KEY', 'MAIL_KEY'];
+const CONSUMERS = JSON.stringify({ consumers: { billing: { key: 'env:BILLING_KEY' } } });
+
+/** Writes a site whose environment file has `SHARED`, and whose gateway has `CONSUMERS` in a file and in its cache. */
+function writeSharingSite(fields: object): string {
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, 'data/gateway'), { recursive: true });
+  const services = {
+    web: { command: 'a' },
+    asking: { command: 'a', environment: { KVORUM_INHERIT: 'AWS_* BILLING_KEY' } },
+  };
+  const files = {
+    'secrets.env': SHARED.map((name) => `${name}=x\n`).join(''),
+    'gateway.json': CONSUMERS,
+    'gateway.mjs': "export default { consumers: { billing: { key: `env:${'BILLING'}_KEY` } } };",
+    'invalid.yaml': 'consumers: { billing: { key: env:BILLING_KEY',
+    'data/gateway/settings.json': JSON.stringify({ revision: 1, document: CONSUMERS }),
+  };
+  const hosts = ['127.0.0.1', '127.0.0.2'];
+  return writeSite(
+    { hosts, dir: 'data', 'environment-file': 'secrets.env', services, ...fields },
+    files,
+    directory,
+  );
+}
+
+test.each([
+  [{ backups: { to: 'backups' } }, []],
+  [{ backups: { to: 's3://a/b' } }, ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE']],
+  [{ backups: { to: 's3://a/b', on: '127.0.0.2' } }, ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE']],
+  [{ backups: { environment: { KVORUM_BACKUP_TO: 's3://a/b', AWS_PROFILE: 'own' } } }, ['AWS_ACCESS_KEY_ID']],
+  [{ gateway: true }, ['BILLING_KEY']],
+  [{ gateway: { keep: 'none.json' } }, []],
+  [{ gateway: { settings: 'gateway.json', on: '127.0.0.2' } }, ['BILLING_KEY']],
+  [{ gateway: { settings: 'gateway.mjs' } }, ['BILLING_KEY']],
+  [{ gateway: { settings: 'invalid.yaml' } }, ['BILLING_KEY']],
+])('with %j, a service inherits %j only if it asks', async (fields, withheld) => {
+  const { programs } = await loadSite(writeSharingSite(fields), { host: '127.0.0.1' });
+  for (const { name, environment } of programs)
+    expect([name, SHARED.filter((each) => environment[each] === undefined)]).toEqual([
+      name,
+      name === 'web' ? withheld : [],
+    ]);
+});
+
+test('the upgrade check names what each service does not inherit, also for the stored configuration', async () => {
+  const file = writeSharingSite({ backups: { to: 's3://a/b' }, gateway: { keep: 'none.json' } });
+  expect(checkVariables(await loadSiteHosts(file, CONSUMERS))).toMatchObject({
+    state: 'note',
+    detail: expect.stringMatching(/^web does not inherit AWS_ACCESS_KEY_ID AWS_PROFILE BILLING_KEY\. If /),
+  });
 });
