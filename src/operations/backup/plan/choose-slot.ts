@@ -2,12 +2,15 @@ import { AGE_SUFFIX } from '../../../lib/age/age-stream.ts';
 import { childPath, isDenial } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
 import type { Inventory } from './inventory.ts';
+import { mayBeSlot } from './slots.ts';
 
 /** What decides the name of a new backup. Times are in ms since 1970. */
 export interface SlotChoice {
   /** Time at which the backup was due; undefined for a backup outside the schedule. */
   readonly dueMs: number | undefined;
   readonly nowMs: number;
+  /** The interval of the plan's schedule. */
+  readonly everyMs: number;
   /** The times in the backup names that the cluster has recorded or reserved. */
   readonly usedMs: ReadonlySet<number | undefined>;
   readonly names: BackupNames;
@@ -23,13 +26,16 @@ const LATE_MS = 60_000;
 
 /**
  * Returns the time for a new backup's name, such that no existing backup is overwritten: the time at which it was due,
- * or else the first unused second from the current time on.
+ * or else the first unused second from the current time on at which the schedule cannot be due.
  */
 export async function chooseSlot(choice: SlotChoice): Promise<number> {
-  const { dueMs, nowMs } = choice;
+  const { dueMs, nowMs, everyMs } = choice;
   if (dueMs !== undefined && !((await isTaken(dueMs, choice)) ?? nowMs - dueMs > LATE_MS)) return dueMs;
   let timeMs = Math.floor(nowMs / 1_000) * 1_000;
-  while ((await isTaken(timeMs, choice)) === true) timeMs += 1_000;
+  // With an interval such as 61 s, the schedule can be due at any second.
+  const avoidsSlots = !mayBeSlot(1_000, everyMs);
+  while ((avoidsSlots && mayBeSlot(timeMs, everyMs)) || (await isTaken(timeMs, choice)) === true)
+    timeMs += 1_000;
   return timeMs;
 }
 

@@ -1,6 +1,7 @@
-import type { RetentionPolicy } from '../../../core/machine/features/backup/backup-requests.ts';
+import type { BackupRun, RetentionPolicy } from '../../../core/machine/features/backup/backup-requests.ts';
 import { DAY_MS, HOUR_MS } from '../../../lib/base/time-units.ts';
 import { TimeZone } from '../../../lib/calendar/time-zone.ts';
+import { mayBeSlot } from './slots.ts';
 
 /** The policy of a plan for which no rule was ever given. */
 export const DEFAULT_RETENTION: RetentionPolicy = {
@@ -32,15 +33,46 @@ export function retentionOf(
   return { ...before, hourly: before.hourly > 0 ? before.hourly : hourly, ...overrides };
 }
 
-/** Time in ms for which a backup outside a schedule leaves earlier backups alone. */
-const RECENT_BACKUP_MS: number = DAY_MS;
+/** Times in ms for which the default retention keeps any backup, and one that was taken outside the schedule. */
+const RECENT_MS = { any: HOUR_MS, unscheduled: DAY_MS } as const;
+
+/** What decides whether a pruning spares recent backups. */
+export interface PruningContext {
+  /** The rules that this command was given. */
+  readonly given: Partial<RetentionPolicy>;
+  /** The policy that the plan remembers, if its rules count as this command's. */
+  readonly recorded: RetentionPolicy | undefined;
+  /** The interval of the plan's schedule; undefined if it has none. */
+  readonly everyMs: number | undefined;
+  /** The good backups that the cluster has recorded. */
+  readonly runs: readonly Pick<BackupRun, 'file' | 'wallMs'>[];
+  readonly nowMs: number;
+}
 
 /**
- * Returns the time from which a backup outside a schedule deletes none, since an operator may have taken an earlier one
- * before a mistake. Returns Infinity if the caller has given a rule that decides about the backups of one day.
+ * Selects the recent backups, which stay because one of them may be the last before a mistake. It selects none if the
+ * user has a rule that decides about the backups of one day.
  */
-export function keptFromMs({ last, hourly, daily }: Partial<RetentionPolicy>, nowMs: number): number {
-  return (last ?? hourly ?? daily) === undefined ? nowMs - RECENT_BACKUP_MS : Infinity;
+export function recentBackups(
+  context: PruningContext,
+): (backup: { readonly file: string; readonly slotMs: number }) => boolean {
+  const { everyMs, runs, nowMs } = context;
+  if (hasOwnRule(context)) return () => false;
+  // A late backup is named after the time at which it was due.
+  const late = runs.filter(({ wallMs }) => Math.abs(nowMs - wallMs) <= RECENT_MS.any).map(({ file }) => file);
+  return ({ file, slotMs }) => {
+    const isScheduled = everyMs !== undefined && mayBeSlot(slotMs, everyMs);
+    return late.includes(file) || nowMs - slotMs <= RECENT_MS[isScheduled ? 'any' : 'unscheduled'];
+  };
+}
+
+function hasOwnRule({ given, recorded = DEFAULT_RETENTION }: PruningContext): boolean {
+  return (
+    (given.last ?? given.hourly ?? given.daily) !== undefined ||
+    recorded.last !== DEFAULT_RETENTION.last ||
+    recorded.daily !== DEFAULT_RETENTION.daily ||
+    ![DEFAULT_RETENTION.hourly, DEFAULT_HOURLY].includes(recorded.hourly)
+  );
 }
 
 /** Days from Monday to Thursday: the Unix epoch began on a Thursday, but retention weeks begin on Monday. */

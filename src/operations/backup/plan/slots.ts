@@ -1,4 +1,4 @@
-import { DAY_MS } from '../../../lib/base/time-units.ts';
+import { DAY_MS, MINUTE_MS } from '../../../lib/base/time-units.ts';
 import { type DayNumber, type TimeZone } from '../../../lib/calendar/time-zone.ts';
 
 /** Defines the times at which backups are due. */
@@ -36,6 +36,18 @@ export function slotAt(cadence: BackupCadence, nowMs: number): Slot {
   if (everyMs >= DAY_MS) return { slotMs: beginMs, nextMs: endMs };
   const slotMs = beginMs + Math.floor((nowMs - beginMs) / everyMs) * everyMs;
   return { slotMs, nextMs: Math.min(slotMs + everyMs, endMs) };
+}
+
+/**
+ * Whether a schedule with this interval can be due at this second of a minute. Usually, that is only the first second.
+ * A backup outside the schedule is named after another one, and that is how pruning recognizes it.
+ */
+export function mayBeSlot(timeMs: number, everyMs: number): boolean {
+  return timeMs % greatestCommonDivisor(everyMs, MINUTE_MS) === 0;
+}
+
+function greatestCommonDivisor(one: number, other: number): number {
+  return other === 0 ? one : greatestCommonDivisor(other, one % other);
 }
 
 function daysSinceSlot({ weekday }: BackupCadence, days: number, day: DayNumber): number {
