@@ -1,4 +1,4 @@
-/** A deletion that does not begin under `kvorum/` spares those keys, on every path. */
+/** A deletion that does not begin under `kvorum/` or `.consul/` spares those keys, on every path. */
 
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,9 +7,22 @@ import { run } from '../cli/run-cli.ts';
 import { ConsulFixture } from './consul/consul-fixture.ts';
 import { EtcdFixture } from './etcd/etcd-fixture.ts';
 
-const KEYS = ['a', 'kafka', 'kvorum', 'kvorum/', 'kvorum/api/1', 'kvorum/jobs/1', 'kvorum0', 'z'];
-const BOUNDS = ['0', 'k', 'kvorum.', 'kvorum/b', 'kvorum/k', '~', ...KEYS].toSorted();
-const PREFIXES = ['k', 'kvorum', 'kvorum/', 'kvorum/api', 'kvorum0', 'ka'];
+const RESERVED = ['.consul/', 'kvorum/'];
+const KEYS = [
+  '.a',
+  '.consul/own/1',
+  '.consul0',
+  'a',
+  'kafka',
+  'kvorum',
+  'kvorum/',
+  'kvorum/api/1',
+  'kvorum/jobs/1',
+  'kvorum0',
+  'z',
+];
+const BOUNDS = ['!', '.consul/', '0', 'k', 'kvorum.', 'kvorum/b', 'kvorum/k', '~', ...KEYS].toSorted();
+const PREFIXES = ['.', '.consul/', '.consul/own', 'k', 'kvorum', 'kvorum/', 'kvorum/api', 'kvorum0', 'ka'];
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const endOf = (prefix: string): string =>
@@ -28,8 +41,9 @@ test('all paths delete the same keys', async () => {
   );
   const property = fc.property(ranges, async (range) => {
     const { from, to } = 'prefix' in range ? { from: range.prefix, to: endOf(range.prefix) } : range;
+    const spared = RESERVED.filter((prefix) => !from.startsWith(prefix));
     const deleted = KEYS.filter(
-      (key) => key >= from && key < to && (from.startsWith('kvorum/') || !key.startsWith('kvorum/')),
+      (key) => key >= from && key < to && !spared.some((each) => key.startsWith(each)),
     );
     const words = 'prefix' in range ? ['--prefix', from] : [from, '--to', to];
     const paths = {
@@ -51,10 +65,18 @@ test('all paths delete the same keys', async () => {
       await Promise.all(KEYS.map((key) => client.kv.put(key, 'x')));
       await remove();
       const left = await Promise.all(KEYS.map(async (key) => (await client.kv.get(key))?.key));
-      expect([path, KEYS.filter((key) => !left.includes(key))]).toEqual([path, deleted]);
+      // The agents' keys are no keys of Consul's, so its API cannot name them.
+      const expected = path === 'consul' && from.startsWith('.consul/') ? [] : deleted;
+      expect([path, KEYS.filter((key) => !left.includes(key))]).toEqual([path, expected]);
     }
   });
-  await fc.assert(property, { numRuns: 8, examples: [[{ prefix: 'k' }], [{ from: '0', to: 'kvorum/b' }]] });
+  const examples = [
+    { prefix: 'k' },
+    { prefix: '.' },
+    { prefix: '.consul/own' },
+    { from: '!', to: 'kvorum/b' },
+  ].map((range): [typeof range] => [range]);
+  await fc.assert(property, { numRuns: 8, examples });
 });
 
 test('the etcd API spares them when it divides a large deletion', async () => {

@@ -1,8 +1,7 @@
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../src/client/if-allowed.ts';
-import { deletedRanges } from '../../../src/client/kv/read-range.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
+import { INTERNAL_KEY_PREFIX, RESERVED_PREFIXES } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { checkDryRun, runChange } from '../../connection/run-change.ts';
 import {
@@ -16,7 +15,7 @@ import { parseWhole } from '../../input/parsers.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
 import { note, printResult, shorten, toLine } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
-import { countInternalKeys, type TextRange, toDeletedRange } from '../../shared/internal-keys.ts';
+import { countSparedKeys, type TextRange, toDeletedRange } from '../../shared/internal-keys.ts';
 import { readMask } from '../../shared/mask-secrets.ts';
 import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
 import { type Deletion, describeRange, findDeletions, keyDeletion } from './find-deletions.ts';
@@ -31,8 +30,8 @@ interface DeleteFlags extends DataFlags, IfLockedFlag, ConfirmFlags, RangeFlags 
 type Look = () => Promise<ConfirmationPrompt>;
 
 const HELP = `
-Kvorum stores internal records under ${INTERNAL_KEY_PREFIX}, such as gateway keys. They are deleted only if you name them, or a prefix
-that starts with ${INTERNAL_KEY_PREFIX}.`;
+Kvorum stores internal records under ${RESERVED_PREFIXES.join(' and ')}, such as gateway keys. They are deleted only if you name
+them, or a prefix that starts there.`;
 
 /** Adds `kvorum delete`, which deletes the named keys, or all keys with a prefix. */
 export function addDeleteCommand(parent: Command): void {
@@ -163,8 +162,8 @@ async function deleteKeys(
 
 async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {
   const { client, call } = cli;
-  const left = deletedRanges(range)[0] === range ? 0 : await countInternalKeys(client, call);
-  const others = left === 0 ? '' : `, except Kvorum's internal keys under ${INTERNAL_KEY_PREFIX}`;
+  const { left, prefixes } = await countSparedKeys(client, range, call);
+  const others = left === 0 ? '' : `, except Kvorum's internal keys under ${prefixes}`;
   const nothing = notFound(`there is no key ${describeRange(range)}${others}`);
   const findLoss = async (): Promise<ConfirmationPrompt> => {
     const deletions = await findDeletions(cli, range);
@@ -179,7 +178,5 @@ async function deleteRange(cli: CliContext, range: TextRange, flags: DeleteFlags
   if (deleted === 0) throw nothing;
   printResult(flags, { deleted, ...(left !== 0 && { left }) }, `deleted ${deleted}`);
   if (left === 0 || flags.json === true) return;
-  note(
-    `Kvorum's internal records under ${INTERNAL_KEY_PREFIX} were kept${left === undefined ? '' : `: ${left}`}`,
-  );
+  note(`Kvorum's internal records under ${prefixes} were kept${left === undefined ? '' : `: ${left}`}`);
 }

@@ -1,4 +1,4 @@
-import { deletedParts, type KeyBounds } from '../../core/machine/store/keys/kv-limits.ts';
+import { deletedParts, type KeyBounds, sparedPrefixes } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvCommand } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -53,11 +53,14 @@ export function deletionsOf(bounds: Bounds): readonly RangeDeletion[] {
 
 /** Returns the ranges that a deletion covers: the given one, or its parts around Kvorum's own keys. It also takes text. */
 export function deletedRanges(range: Bounds): readonly Bounds[] {
-  const whole: KeyBounds =
-    'prefix' in range ? [range.prefix, prefixEnd(range.prefix)] : [range.from, range.to];
-  return deletedParts(whole).map((part) =>
-    part === whole ? range : { from: part[0], ...(part[1] !== undefined && { to: part[1] }) },
-  );
+  const whole = boundsOf(range);
+  if (sparedPrefixes(whole).length === 0) return [range];
+  return deletedParts(whole).map(([from, to]) => ({ from, ...(to !== undefined && { to }) }));
+}
+
+/** Returns the first key of a range, and the first one after it. */
+export function boundsOf(range: Bounds): KeyBounds {
+  return 'prefix' in range ? [range.prefix, prefixEnd(range.prefix)] : [range.from, range.to];
 }
 
 function fieldsOf(

@@ -5,7 +5,7 @@ import {
   REVISION_MESSAGE_LENGTH_MAX,
   type RevisionNote,
 } from '../../core/machine/store/history/mvcc-requests.ts';
-import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
+import { RESERVED_PREFIXES } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { badRequest } from '../../lib/base/read-fields.ts';
@@ -94,9 +94,12 @@ export function compareValues(before: KeyValues, after: KeyValues): readonly Key
 /** @throws StoreError BAD_REQUEST if the selection includes Kvorum's own keys */
 export function checkReplaceable(keys: KeyOrPrefix): void {
   const start = toBinary(isOneKey(keys) ? keys : keys.prefix);
-  if (start.startsWith(INTERNAL_KEY_PREFIX) || (!isOneKey(keys) && INTERNAL_KEY_PREFIX.startsWith(start)))
+  const reserved = RESERVED_PREFIXES.findLast(
+    (prefix) => start.startsWith(prefix) || (!isOneKey(keys) && prefix.startsWith(start)),
+  );
+  if (reserved !== undefined)
     throw badRequest(
-      `${JSON.stringify(binaryText(start))} includes Kvorum's own keys under ${INTERNAL_KEY_PREFIX}`,
+      `${JSON.stringify(binaryText(start))} includes Kvorum's own keys under ${reserved}`,
       'Name a key or a prefix of your own, such as config/.',
     );
 }

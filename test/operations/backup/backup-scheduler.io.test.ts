@@ -16,6 +16,7 @@ import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { DEFAULT_DIRECTORY } from '../../../src/client/default-endpoints.ts';
 import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
+import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { clusterClock } from '../../../src/operations/backup/describe-cluster.ts';
 import { findNewestInDirectory } from '../../../src/operations/backup/find-backup.ts';
@@ -462,3 +463,30 @@ test('a backup is dated by the cluster, even if the clock of its host has jumped
   expect(report?.takenMs).toBeGreaterThanOrEqual(beforeMs);
   for (const timeMs of [report?.takenMs, report?.slotMs]) expect(timeMs).toBeLessThan(beforeMs + 1_800_000);
 });
+
+test.each([
+  [{}, ['12:00:01', '14:00:00', '14:20:00']],
+  [{ hourly: 24 }, []],
+])(
+  'with the rules %j, a frequent schedule keeps %j besides the last backup of each hour',
+  async (retention, kept) => {
+    const { client } = await openCluster(1);
+    const [directory, clock, over] = [
+      temporaryDirectory(),
+      new FastForwardClock(START),
+      new AbortController(),
+    ];
+    await createScheduler(client, directory, clock).scheduler.runOnce(over.signal);
+    clock.set(Date.parse('2026-03-09T12:40Z'));
+    const everyMs = 20 * 60_000;
+    const { scheduler } = createScheduler(client, directory, clock, {
+      schedule: { plan: 'main', everyMs, lateMs: DAY, schedule: 'often' },
+      cadence: { everyMs, atMinutes: 0, weekday: 0, zone: new TimeZone('UTC') },
+      retention,
+      after: async (file) => (file.includes('T1440') ? over.abort() : undefined),
+    });
+    await scheduler.run(over.signal);
+    const times = backupsIn(directory).map((name) => /T(\d\d)(\d\d)(\d\d)Z/.exec(name)!.slice(1).join(':'));
+    expect(times).toEqual([...kept, '12:40:00', '13:40:00', '14:40:00'].toSorted());
+  },
+);

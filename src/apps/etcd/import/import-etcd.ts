@@ -1,6 +1,6 @@
 import { toBinary } from '../../../client/bytes.ts';
 import type { Client } from '../../../client/client.ts';
-import { INTERNAL_KEY_PREFIX } from '../../../core/machine/store/keys/kv-limits.ts';
+import { isReservedKey } from '../../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import type { EtcdSource } from './etcd-source.ts';
@@ -79,8 +79,7 @@ async function copyWithRevisions(
     // The remaining user keys come from an earlier import, and etcd has deleted them since.
     const empty = MESSAGES.KeyValue.decode(Buffer.alloc(0));
     for (const key of keeps ? [] : existing)
-      if (!key.startsWith(INTERNAL_KEY_PREFIX))
-        yield { kv: { ...empty, key: Buffer.from(key, 'latin1') }, isDeleted: true };
+      if (!isReservedKey(key)) yield { kv: { ...empty, key: Buffer.from(key, 'latin1') }, isDeleted: true };
     yield* last.sort((a, b) => a.kv.mod_revision - b.kv.mod_revision);
   }
   let reached = -1;

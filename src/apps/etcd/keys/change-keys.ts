@@ -51,14 +51,7 @@ async function deleteInParts(request: Deletion, context: CallContext): Promise<D
   const results: Deleted[] = [];
   try {
     for (const part of deletedSelections(request))
-      for (let key: Uint8Array | undefined = part.key; key !== undefined;) {
-        const rest: Deletion = { ...request, ...part, key };
-        const options = { timeoutMs: context.timeoutMs, limit: PART_KEYS_MAX, keysOnly: true };
-        const { entries, next } = await context.client.kv.range(rangeOf(rest) ?? { from: key }, options);
-        const last = next === undefined ? undefined : entries.at(-1);
-        key = last && Buffer.concat([last.keyBytes, Uint8Array.of(0)]);
-        results.push(await deleteAtomically({ ...rest, range_end: key ?? part.range_end }, context));
-      }
+      for await (const result of deletePages({ ...request, ...part }, context)) results.push(result);
   } catch (error) {
     // Once some keys are deleted, report a timeout: clients take any other code to mean that nothing was deleted.
     throw results.length === 0 ? error : new EtcdError('unavailable', 'request timed out', { cause: error });
@@ -68,6 +61,18 @@ async function deleteInParts(request: Deletion, context: CallContext): Promise<D
     deleted: results.reduce((sum, { deleted = 0 }) => sum + deleted, 0),
     prev_kvs: results.flatMap(({ prev_kvs = [] }) => prev_kvs),
   };
+}
+
+/** Deletes a range in one transaction for each `PART_KEYS_MAX` keys, and yields their results. */
+async function* deletePages(request: Deletion, context: CallContext): AsyncGenerator<Deleted> {
+  const options = { timeoutMs: context.timeoutMs, limit: PART_KEYS_MAX, keysOnly: true };
+  for (let key: Uint8Array | undefined = request.key; key !== undefined;) {
+    const rest: Deletion = { ...request, key };
+    const { entries, next } = await context.client.kv.range(rangeOf(rest) ?? { from: key }, options);
+    const last = next === undefined ? undefined : entries.at(-1);
+    key = last && Buffer.concat([last.keyBytes, Uint8Array.of(0)]);
+    yield deleteAtomically({ ...rest, range_end: key ?? request.range_end }, context);
+  }
 }
 
 /** Compacts the MVCC history before a revision. A watch can still start at that revision. */

@@ -75,14 +75,14 @@ test("`init` into a project keeps the project's own ignored files, and hides no 
   expect(stagedIn(cwd)).toEqual([...PUBLIC_FILES, 'server.js']);
 });
 
-test('backup save warns if git would stage its unencrypted file', async () => {
+test('backup save warns if git may stage its unencrypted file', async () => {
   const { cluster } = await setUpNode();
   const cwd = temporaryDirectory();
   const warns = async (...words: string[]): Promise<boolean> => {
     const options = { cwd, endpoints: cluster.endpoints, env: { PATH: process.env['PATH']!, HOME: cwd } };
     const { status, stderr } = await run(['backup', 'save', ...words], options);
     expect(status).toBe(0);
-    return stderr.includes('would stage it');
+    return stderr.includes('add it to .gitignore');
   };
   expect(await warns('before-git.backup')).toBe(false);
   writeFileSync(join(cwd, '.gitignore'), 'ignored.*\n');
@@ -90,4 +90,6 @@ test('backup save warns if git would stage its unencrypted file', async () => {
   expect(await warns('monday.backup')).toBe(true);
   expect(await warns('ignored.backup')).toBe(false);
   expect(await warns('monday.backup.age', '--recipient', (await createReader()).recipient)).toBe(false);
+  writeFileSync(join(cwd, '.git/config'), 'git cannot parse this');
+  expect(await warns('ignored.again')).toBe(true);
 });

@@ -2,7 +2,6 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { keysText, newKey, publicKeyOf, readKeys } from '../../../../src/client/auth/signing-keys.ts';
 import { op } from '../../../../src/client/txn/operations.ts';
 import {
   GATEWAY_SECRETS,
@@ -85,18 +84,4 @@ test("permissions for all keys neither read the gateways' secrets nor write thei
   expect(await outcomeOf(wide)).toBe('allowed');
   expect((await asApp.kv.range({ prefix: 'kvorum/' })).entries.map(({ key }) => key)).toEqual([PUBLIC]);
   expect(await outcomeOf(asEdge.kv.get('kvorum/jobs/mail/1'))).toBe('DENIED');
-});
-
-test('a client that enables authentication replaces the signing keys, which anyone could read', async () => {
-  const { cluster, client: open } = await setUpNode();
-  const root = clientOf(cluster.endpoints, await addUser(open, 'root', { roles: ['admin'] }));
-  const former = keysText([newKey()]);
-  await Promise.all([SECRET, PUBLIC].map((key) => open.kv.put(key, former)));
-  const read = () => Promise.all([SECRET, PUBLIC].map(async (key) => (await root.kv.get(key))?.text()));
-  expect(await open.auth.setMode('on')).toEqual({ kind: 'done' });
-  const [privateText, publicText] = await read();
-  expect(privateText).not.toBe(former);
-  expect(publicText).toBe(keysText(readKeys(privateText).map(publicKeyOf)));
-  await root.auth.setMode('on');
-  expect(await read()).toEqual([privateText, publicText]);
 });

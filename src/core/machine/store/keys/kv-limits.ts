@@ -20,8 +20,12 @@ export const LEASE_KEY_BYTES_MAX: number = 2 * 1024 * 1024;
 export const TTL_MIN_MS = 1;
 /** Maximum TTL: about 285 years, as in etcd. */
 export const TTL_MAX_MS = 9_000_000_000_000;
-/** Prefix of Kvorum's internal keys, such as those of gateways. All other keys are user keys. */
+/** Prefix of Kvorum's internal keys, such as those of gateways. */
 export const INTERNAL_KEY_PREFIX = 'kvorum/';
+/** Prefix under which the Consul-compatible agents store sessions, locks and the flags of keys. */
+export const CONSUL_KEY_PREFIX = '.consul/';
+/** The prefixes of Kvorum's own keys, in key order. */
+export const RESERVED_PREFIXES: readonly string[] = [CONSUL_KEY_PREFIX, INTERNAL_KEY_PREFIX];
 /** Keys that name who receives a service's log lines. From cluster version 15, only an administrator may write one. */
 export const LOG_RECIPIENT_PREFIX = 'kvorum/restart-logs/';
 /** Approximate stored size in bytes of a key with a TTL, apart from the key and its value. */
@@ -41,16 +45,30 @@ export const SHARD_ASSIGNMENT_BYTES_MAX: number = 256 * 1_024;
 /** Maximum size in bytes of the value of a shard member's key that a full store accepts from its reserve. */
 export const SHARD_MEMBER_BYTES_MAX = 1_024;
 
-/** The first key after Kvorum's own. */
-const INTERNAL_KEYS_END = `${INTERNAL_KEY_PREFIX.slice(0, -1)}0`;
-
 /** The keys from `from` (inclusive) to `to` (exclusive; unbounded if undefined). */
 export type KeyBounds = readonly [from: string, to: string | undefined];
 
-/** Returns the parts of a range that a deletion may cover, in key order. It spares Kvorum's own keys, unless it starts there. */
+/** Whether a key is one of Kvorum's own. */
+export function isReservedKey(key: string): boolean {
+  return RESERVED_PREFIXES.some((prefix) => key.startsWith(prefix));
+}
+
+/** Returns the reserved prefixes that a deletion of this range spares: those that it reaches without starting there. */
+export function sparedPrefixes([from, to]: KeyBounds): readonly string[] {
+  return RESERVED_PREFIXES.filter((prefix) => from < prefix && (to === undefined || to > prefix));
+}
+
+/** Returns the parts of a range that a deletion may cover, in key order. */
 export function deletedParts(bounds: KeyBounds): readonly KeyBounds[] {
-  if (bounds[0].startsWith(INTERNAL_KEY_PREFIX)) return [bounds];
-  return partsOutside(INTERNAL_KEY_PREFIX, INTERNAL_KEYS_END, bounds);
+  return partsOutsidePrefixes(sparedPrefixes(bounds), bounds);
+}
+
+/** Returns the parts of a range outside these prefixes, each of which ends with a slash. */
+export function partsOutsidePrefixes(prefixes: readonly string[], bounds: KeyBounds): readonly KeyBounds[] {
+  return prefixes.reduce<readonly KeyBounds[]>(
+    (parts, prefix) => parts.flatMap((part) => partsOutside(prefix, `${prefix.slice(0, -1)}0`, part)),
+    [bounds],
+  );
 }
 
 /** Returns the parts of a range before `start`, and from `end` on. */

@@ -12,9 +12,10 @@
 
 import { equalBytes } from '../../../../lib/base/equal-bytes.ts';
 import type { Revision } from '../../../../lib/base/flavor.ts';
-import { prefixEnd, type Records } from '../../../records/records.ts';
+import type { Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
+import { SINCE } from '../../framework/since.ts';
 import {
   type BeginImport,
   type ImportedKey,
@@ -23,7 +24,7 @@ import {
   type MvccResult,
 } from '../history/mvcc-requests.ts';
 import { clearTombstone } from '../history/tombstones.ts';
-import { INTERNAL_KEY_PREFIX } from '../keys/kv-limits.ts';
+import { INTERNAL_KEY_PREFIX, partsOutsidePrefixes, RESERVED_PREFIXES } from '../keys/kv-limits.ts';
 import { getKv, putKv } from '../keys/kv-records.ts';
 import type { KvRecord } from '../keys/kv-types.ts';
 import { trackExpiringKey } from '../keys/track-expiring-key.ts';
@@ -43,13 +44,18 @@ export function beginImport(
   at: At,
 ): MvccResult {
   const keys = AppliedAt.space(at, 'kv');
-  const [before] = keys.range('', INTERNAL_KEY_PREFIX, { limit: 1 });
-  const [after] = keys.range(prefixEnd(INTERNAL_KEY_PREFIX) ?? '', undefined, { limit: 1 });
+  const parts = partsOutsidePrefixes(reservedPrefixes(at), ['', undefined]);
+  const isEmpty = parts.every(([from, to]) => Array.from(keys.range(from, to, { limit: 1 })).length === 0);
   const earlier = records.get<SourceRecord>('source');
   const isRepeat = earlier?.name === source && earlier.revision <= revision;
-  const isAccepted = isRepeat || (before === undefined && after === undefined);
+  const isAccepted = isRepeat || isEmpty;
   if (isAccepted && isDryRun !== true) records.put('source', { name: source, revision });
   return { kind: 'import-begun', isAccepted };
+}
+
+/** Returns the prefixes whose keys do not count as users' keys, since a deletion of all keys leaves them. */
+function reservedPrefixes(at: At): readonly string[] {
+  return at.clusterVersion >= SINCE.sparedInternalKeys ? RESERVED_PREFIXES : [INTERNAL_KEY_PREFIX];
 }
 
 /** Whether `forgetImportSource` can have an effect. */
@@ -60,7 +66,8 @@ export function hasImportSource(at: At): boolean {
 /** Records that a key is put by a client. An import can then no longer be repeated, as it would delete that key. */
 export function forgetImportSource(at: At, key: string): void {
   const records = AppliedAt.space(at, MVCC);
-  if (records.get('source') !== undefined && !key.startsWith(INTERNAL_KEY_PREFIX)) records.delete('source');
+  if (records.get('source') === undefined) return;
+  if (!reservedPrefixes(at).some((prefix) => key.startsWith(prefix))) records.delete('source');
 }
 
 /** Stores one batch. The root state machine then advances the store to the revision in the result. */
