@@ -278,7 +278,7 @@ test('a pipe command gets the complete backup and its name, and the backup fails
   const report = await createScheduler(client, copy, clock).scheduler.runOnce(signal);
   expect(report).toMatchObject({
     place: '| dd',
-    file: expect.stringMatching(/^kvorum-test-main-[0-9a-f]{8}-20260309T120000Z\.backup$/),
+    file: expect.stringMatching(/^kvorum-test-main-[0-9a-f]{8}-20260309T120001Z\.backup$/),
   });
   expect(report).not.toHaveProperty('fault');
   expect(readFileSync(join(directory, `my ${report?.file}`))).toHaveLength(report?.bytes ?? 0);
