@@ -9,7 +9,7 @@ import { EtcdFixture } from './etcd/etcd-fixture.ts';
 
 const RESERVED = ['.consul/', 'kvorum/'];
 const KEYS = [
-  '.a',
+  '.ca',
   '.consul/own/1',
   '.consul0',
   'a',
@@ -22,7 +22,7 @@ const KEYS = [
   'z',
 ];
 const BOUNDS = ['!', '.consul/', '0', 'k', 'kvorum.', 'kvorum/b', 'kvorum/k', '~', ...KEYS].toSorted();
-const PREFIXES = ['.', '.consul/', '.consul/own', 'k', 'kvorum', 'kvorum/', 'kvorum/api', 'kvorum0', 'ka'];
+const PREFIXES = ['.c', '.consul/', '.consul/own', 'k', 'kvorum', 'kvorum/', 'kvorum/api', 'kvorum0', 'ka'];
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const endOf = (prefix: string): string =>
@@ -72,7 +72,7 @@ test('all paths delete the same keys', async () => {
   });
   const examples = [
     { prefix: 'k' },
-    { prefix: '.' },
+    { prefix: '.c' },
     { prefix: '.consul/own' },
     { from: '!', to: 'kvorum/b' },
   ].map((range): [typeof range] => [range]);

@@ -60,5 +60,5 @@ function typeText(type: string): string {
 }
 
 function findType(name: string): Declaration {
-  return findDeclaration(name, /^src\/(apps\/gateway|http)\//);
+  return findDeclaration(name, /^src\/(routing|http)\//);
 }

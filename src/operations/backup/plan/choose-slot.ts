@@ -33,9 +33,8 @@ export async function chooseSlot(choice: SlotChoice): Promise<number> {
   if (dueMs !== undefined && !((await isTaken(dueMs, choice)) ?? nowMs - dueMs > LATE_MS)) return dueMs;
   let timeMs = Math.floor(nowMs / 1_000) * 1_000;
   // With an interval such as 61 s, the schedule can be due at any second.
-  const avoidsSlots = !mayBeSlot(1_000, everyMs);
-  while ((avoidsSlots && mayBeSlot(timeMs, everyMs)) || (await isTaken(timeMs, choice)) === true)
-    timeMs += 1_000;
+  const isReserved = (): boolean => mayBeSlot(timeMs, everyMs) && !mayBeSlot(1_000, everyMs);
+  while (isReserved() || (await isTaken(timeMs, choice)) === true) timeMs += 1_000;
   return timeMs;
 }
 

@@ -53,7 +53,7 @@ test('the command, the client and the dashboard refuse the same configurations',
       const base = await liveRevision();
       const output = await store(base);
       expect([path, (await liveRevision()) > base]).toEqual([path, refusal === undefined]);
-      if (refusal !== undefined) expect(output, path).toContain(refusal);
+      if (refusal !== undefined) expect([path, output]).toEqual([path, expect.stringContaining(refusal)]);
     }
   };
   for (const [settings, refusal] of CASES) {
