@@ -6,7 +6,7 @@ import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { checkFields } from '../check-fields.ts';
 import { hasFields } from '../collection/plain-objects.ts';
 import { mayHaveBytes, refuseIfChanged, withBuffers } from '../stored-values.ts';
-import { createStrippedFieldsCheck } from './stripped-fields.ts';
+import { refuseStrippedFields } from './stripped-fields.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
@@ -83,7 +83,6 @@ function shapeOfSchema(what: string, schema: StandardSchema, onChange: ChangeChe
     const value = readJson(what, text, fromTypedJson);
     return mayHaveBytes(text) ? withBuffers(schema, value) : value;
   };
-  const refuseStrippedFields = createStrippedFieldsCheck(what, schema);
   const write = (given: unknown, { isWhole = false } = {}): string => {
     const value = isDataObject(given) ? { ...given } : given;
     const text = toText(what, value);
@@ -91,7 +90,7 @@ function shapeOfSchema(what: string, schema: StandardSchema, onChange: ChangeChe
     const stored = decode(text);
     validate(what, schema, stored);
     onChange(what, value, { hasSchema: true });
-    if (isWhole) refuseStrippedFields(stored);
+    if (isWhole) refuseStrippedFields(what, schema, stored);
     return text;
   };
   return {

@@ -253,7 +253,10 @@ export class Transaction {
     const options = this.#commitOptions();
     // A read-only transaction with at most one read needs no validation, since a single read is always consistent.
     if (success.length === 0 && this.#compare.length < 2 && options.fence === undefined) return true;
-    return this.#send(success, options);
+    if (this.#collections.size === 0) return this.#send(success, options);
+    if (!(await this.#send(success, options))) return false;
+    for (const { view } of this.#collections.values()) await (view as TransactionCollection).committed();
+    return true;
   }
 
   /**

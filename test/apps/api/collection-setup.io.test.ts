@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { CollectionChannel } from '../../../src/client/collection/collection-channel.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
@@ -32,14 +33,18 @@ test('the first write publishes the shape, and no read does', async () => {
   await using guarded = await GuardedCluster.start(1, {});
   await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
   const { auth, collections } = api.client;
-  await api.client.collection(APP.items).insert({ id: 'a' });
+  // A definition that accepts everything publishes no field.
+  await api.client
+    .collection(defineCollection('items', { schema: z.any(), key: 'id' }))
+    .insert({ id: 'a', stock: 0 });
+  await new CollectionChannel(api.client.channel, APP.items).define({ retry: false });
   await auth.addRole('viewer-of-items', { read: ['collection:items'] });
   await auth.addUser('ann', { roles: ['viewer-of-items'] });
   const { token } = (await auth.createToken('ann')) as { token: string };
   expect((await api.request(...QUERY, { authorization: `Bearer ${token}` })).status).toBe(200);
   await api.request(`GET ${ITEMS}/a`, undefined, headersOf('root'));
   await api.request(...QUERY, headersOf('root'));
-  expect(await collections.shapeOf('items')).toEqual([{ kind: 'any' }]);
+  expect(await collections.shapeOf('items')).toMatchObject([{ kind: 'any' }]);
   await api.request(`PUT ${ITEMS}/a`, {}, headersOf('root'));
   await until('the shape', async () => (await collections.shapeOf('items'))[0]?.kind === 'object');
 });

@@ -121,7 +121,8 @@ test('a document shows its changes since the last compaction, newest first', asy
     key: 't1',
     version: '',
     fields: [],
-    shape: [{ kind: 'any' }],
+    shape: [expect.objectContaining({ kind: 'object' })],
+    hasRules: false,
     derivesFields: false,
   });
   expect(history).toMatchObject({

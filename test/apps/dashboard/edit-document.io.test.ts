@@ -133,6 +133,8 @@ test.each<readonly [DocumentField, RegExp]>([
 
 test('an edit refuses a value that the published shape lacks, unless it is forced', async () => {
   const { url } = await serve(cluster);
+  // The earlier tests have published a shape that allows everything.
+  await client.collections.drop('things');
   const schema = z.object({ id: z.string(), status: z.enum(['open', 'done']) });
   await client.collection(defineCollection('things', { schema, key: 'id' })).ready();
   const action = edit(await storeAndShow('shaped', { status: 'open' }), [
@@ -147,7 +149,7 @@ test('an edit refuses a value that the published shape lacks, unless it is force
 });
 
 test.each([
-  ['leave a derived field stale', { derive: () => ({ at: 1 }), derived: ['at'] }, {}, 'derives fields'],
+  ['leave a derived field stale', { derive: () => ({ at: 1 }), derived: ['at'] }, {}, 'would leave stale'],
   ['remove a required field', {}, { set: [], unset: ['day'] }, 'the schema requires day'],
 ])('an edit that would %s is refused, unless it is forced', async (_, options, changes, message) => {
   const { url } = await serve(cluster);

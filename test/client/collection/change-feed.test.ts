@@ -43,6 +43,9 @@ test('after each batch, a copy equals the named collections at its revision, als
             else if (name !== 'other') model.set(`${name}/${id}`, document);
             return at === null ? op.delete(id) : op.upsert(document, { replace: true });
           });
+          // The first write would publish the shape in a revision of its own.
+          for (const { collection } of typeof each === 'number' ? [] : each)
+            await store.collection(defined[collection]!).ready();
           const { revision } = await store
             .txn()
             .do(...operations)

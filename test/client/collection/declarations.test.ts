@@ -18,7 +18,7 @@ test('a schema that only adds and drops fields never sees an invented value', as
   const store = open();
   const t = store.collection(defineCollection('posts', { schema, key: 'id' }));
   await t.ready();
-  await (await store.collections.open('posts')).insert({ id: 'a', title: 'old', newer: 1 });
+  await (await store.collections.open('posts', { force: true })).insert({ id: 'a', title: 'old', newer: 1 });
   await t.update('a', { title: 'new' });
   await t.increment('a', 'views', 0.5);
   expect(await t.get('a')).toEqual({ id: 'a', title: 'new', views: 0.5, newer: 1 });

@@ -83,3 +83,8 @@ export async function fill(
 export function defineThings(schema: unknown, options: object = {}): DefinedCollection<UntypedCollection> {
   return defineCollection('things', { schema, key: 'id', ...options } as never) as never;
 }
+
+/** A filter or an update function that must not run. */
+export function uncalled(): never {
+  throw new Error('the function was called');
+}

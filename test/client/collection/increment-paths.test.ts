@@ -85,7 +85,7 @@ async function send(
   const { parent, by, options } = increment;
   const field = parent === 'root' ? 'count' : 'stats.count';
   const things = defineThings(schemaOf(increment));
-  const withoutSchema = await store.collections.open('things');
+  const withoutSchema = await store.collections.open('things', { force: true, defaults: false });
   const before = documentOf(increment);
   await withoutSchema.upsert(before, { replace: true });
   const paths = {

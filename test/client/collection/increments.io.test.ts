@@ -16,7 +16,7 @@ test("one client's increments are in flight together, and stay in call order wit
   const client = clientOf([cluster.address(1)]);
   const t = client.collection(pages);
   await t.ready();
-  const raw = await client.collections.open('pages');
+  const raw = await client.collections.open('pages', { force: true });
   for (const [stored, start] of [
     [HOME, 10],
     [{ ...HOME, views: 0 }, 0],

@@ -61,3 +61,52 @@ test.each([
   for (const each of [t, await store.collections.open('things')])
     await expect(each.count('byDue', ACME)).rejects.toThrow('without dueAt');
 });
+
+const BY_DUE = { indexes: { byDue: { on: ['tenant', 'dueAt'] } } };
+
+test.each([
+  ['an optional field with a default', z.number().optional().default(1)],
+  ['a nullish field with a default', z.number().nullish().default(1)],
+  ['a field that is required again', z.number().optional().nonoptional()],
+])('a range may leave %s open', async (_, dueAt) => {
+  const store = open();
+  const t = store.collection(defineThings(base.extend({ dueAt }), BY_DUE));
+  await t.insert({ id: 1, tenant: 'acme', dueAt: 2 });
+  for (const each of [t, await store.collections.open('things')])
+    expect(await each.count('byDue', ACME)).toBe(1);
+});
+
+test.each([
+  [
+    'derived',
+    base,
+    { derive: ({ id }: { id: number }) => (id === 1 ? { dueAt: 1 } : {}), derived: ['dueAt'] },
+  ],
+  ['of any kind', base.extend({ dueAt: z.unknown() }), {}],
+  ['unknown to Kvorum', z.custom(), {}],
+])(
+  'a range that leaves a field open which is %s fails only while the index omits a document',
+  async (name, all, options) => {
+    const store = open();
+    const defined = defineThings(all, { ...BY_DUE, ...options });
+    const t = store.collection(defined);
+    await t.ready();
+    await t.insert({ id: 1, tenant: 'acme', ...(name !== 'derived' && { dueAt: 1 }) });
+    const opened = await store.collections.open('things');
+    const uses = [
+      () => t.count('byDue', ACME),
+      () => opened.count('byDue', ACME),
+      async () => (await t.query('byDue', ACME)).documents.length,
+      async () => (await Array.fromAsync(t.scan('byDue', { ...ACME, snapshot: true }))).length,
+      () => store.transact((tx) => tx.collection(defined).count('byDue', ACME)),
+      () => store.transact((tx) => tx.collection(defined).updateMany('byDue', ACME, {})),
+      () => t.updateMany('byDue', ACME, {}),
+    ];
+    for (const use of uses) expect(await use()).toBe(1);
+    await t.insert({ id: 2, tenant: 'acme', ...(name !== 'derived' && { dueAt: undefined }) });
+    for (const use of [...uses, () => t.deleteMany('byDue', ACME), () => t.watch('byDue', ACME).next()])
+      await expect(use()).rejects.toThrow('without dueAt');
+    await t.delete(2);
+    expect(await t.deleteMany('byDue', ACME)).toBe(1);
+  },
+);

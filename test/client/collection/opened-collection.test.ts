@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { defineThings, fill, open, tickets } from './fixture.ts';
+import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
+import { until } from '../../support/until.ts';
+import type { Untyped } from '../../support/untyped.ts';
+import { defineThings, uncalled, fill, open, tickets } from './fixture.ts';
 
 test('a read of an opened collection brings back neither a dropped index nor the collection', async () => {
   const store = open();
@@ -16,7 +19,7 @@ test('a read of an opened collection brings back neither a dropped index nor the
 test('a write to an opened collection does not bring back a dropped index', async () => {
   const store = open();
   await fill(store.collection(tickets), 2);
-  const opened = await store.collections.open('tickets');
+  const opened = await store.collections.open('tickets', { force: true });
   await store.collections.dropIndex('tickets', 'byEmail');
   await opened.insert({ id: 'direct' });
   await store
@@ -75,15 +78,87 @@ test('an opened collection starts a counter from its published default, and a me
   ]);
 });
 
-test('a bulk update with a function is refused if it would store a default on which deployments disagree', async () => {
+test('a function is refused, uncalled, for a document that lacks a default on which deployments disagree', async () => {
   const store = open();
   await store.collection(defineThings(z.object({ id }))).insert({ id: 1 });
   for (const plan of ['free', 'trial'])
     await store.collection(defineThings(z.object({ id, plan: z.string().default(plan) }))).ready();
   const opened = await store.collections.open('things');
   expect(await opened.get(1)).toEqual({ id: 1, plan: 'trial' });
-  await expect(opened.updateMany('id', {}, (thing) => thing)).rejects.toThrow(
-    'a default on which the deployments disagree',
-  );
-  expect(await opened.updateMany('id', {}, (thing) => ({ ...thing, plan: 'paid' }))).toBe(1);
+  for (const write of [
+    () => opened.update(1, uncalled),
+    () => opened.updateMany('id', {}, uncalled),
+    () => opened.updateMany('id', { filter: uncalled }, { plan: 'paid' }),
+    () => opened.deleteMany('id', { filter: uncalled }),
+  ])
+    await expect(write()).rejects.toThrow('a default on which the deployments disagree');
+  expect(await opened.updateMany('id', {}, { plan: 'paid' })).toBe(1);
+  expect(await opened.updateMany('id', {}, (thing) => ({ ...thing, plan: 'gold' }))).toBe(1);
+});
+
+test('a filter is called once for each document, so that it can count', async () => {
+  const store = open();
+  const computing = z.object({ id, n: z.number().optional() }).transform((each) => ({ n: 0, ...each }));
+  await store.collection(defineThings(z.object({ id }))).insert({ id: 99 });
+  await store
+    .collection(defineThings(computing))
+    .insertMany([0, 1, 2, 3, 4, 5].map((each) => ({ id: each })));
+  await store.collection(defineThings(computing)).ready();
+  let calls = 0;
+  const opened = await store.collections.open('things');
+  expect(await opened.deleteMany('id', { lt: 99, filter: () => calls++ < 4 })).toBe(4);
+  expect(calls).toBe(6);
+});
+
+test.each([
+  ['insert', (things) => things.insert({ id: 1 })],
+  ['insertMany', (things) => things.insertMany([{ id: 1 }])],
+  ['increment', (things) => things.increment(1, 'n', 1, { create: { id: 1 } })],
+  [
+    'transact',
+    (_, store, defined) => store.transact((tx: Untyped) => tx.collection(defined).insert({ id: 1 })),
+  ],
+  [
+    'txn',
+    (things, store) =>
+      store
+        .txn()
+        .do(things.op.insert({ id: 1 }))
+        .commit(),
+  ],
+] as [string, (...args: Untyped[]) => Promise<unknown>][])(
+  '%s publishes the shape if there is none',
+  async (_, write) => {
+    const store = open();
+    const defined = defineThings(z.object({ id, n: z.int().default(0) }));
+    await write(store.collection(defined), store, defined);
+    await until('the shape', async () => !(await store.collections.shapesOf('things')).isEmpty);
+    await store.collection(defineThings(z.object({ id, n: z.string() }))).insert({ id: 2, n: 'two' });
+    await expect((await store.collections.open('things')).update(1, { n: 'one' })).rejects.toThrow(
+      'must be integer',
+    );
+  },
+);
+
+test('a shape that a write has published does not spare ready() its check of all documents', async () => {
+  const store = open();
+  const schema = z.object({ id, token: z.string().default(() => crypto.randomUUID()) });
+  await store
+    .collection(defineThings(schema))
+    .insertMany(Array.from({ length: 150 }, (_, at) => ({ id: at })));
+  await store.collection(defineThings(z.object({ id }))).insert({ id: 150 });
+  await expect(store.collection(defineThings(schema)).ready()).rejects.toMatchObject({ key: 150 });
+});
+
+test('the newest shape that records bounds decides, also behind a shape of 0.24', async () => {
+  const store = open();
+  for (const max of [9, 5])
+    await store.collection(defineThings(z.object({ id, n: z.int().max(max) }))).ready();
+  const shape = JSON.stringify([
+    { kind: 'object', fields: { id: [{ kind: 'number' }], n: [{ kind: 'integer' }] } },
+  ]);
+  await store.machine(COLLECTIONS).command({ kind: 'publish', collection: 'things', shape });
+  const opened = await store.collections.open('things');
+  await expect(opened.insert({ id: 1, n: 6 })).rejects.toThrow('n must be at most 5, not 6');
+  await opened.insert({ id: 1, n: 5 });
 });

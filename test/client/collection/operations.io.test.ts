@@ -132,6 +132,7 @@ test('the audit log names collections and keys but no values, and metrics count 
   expect(changes.map(({ kind, key }) => `${kind} ${key}`)).toEqual([
     'define tickets/',
     'put tickets/Ü',
+    'publish tickets/',
     'put tickets/t2',
     'put tickets/t2',
     'delete tickets/t2',

@@ -4,10 +4,11 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
-import { defineThings, open } from './fixture.ts';
+import { defineThings, uncalled, open } from './fixture.ts';
 
 const base = z.object({ id: z.number() });
 const status = z.object({ status: z.string().default('active') });
+const z3Status = z3.object({ status: z3.string().default('active') });
 const vBase = v.object({ id: v.number() });
 const isInactive = (thing: Record<string, unknown>): boolean => thing['status'] !== 'active';
 
@@ -31,6 +32,21 @@ test.each([
   ],
   ['a union without a tag', z.union([base.extend({ phone: z.string() }), base.extend(status.shape)]), {}],
   ['zod 3', z3.object({ id: z3.number() }).and(z3.object({ status: z3.string().default('active') })), {}],
+  [
+    'a readonly list of zod 3',
+    z3.object({ id: z3.number(), items: z3.array(z3Status).readonly() }),
+    { items: [{}] },
+  ],
+  [
+    'a list that the schema changes',
+    base.extend({ items: z.array(status.extend({ name: z.string().trim() })) }),
+    { items: [{ name: 'mug ' }] },
+  ],
+  [
+    'a described type of arktype',
+    type({ id: 'number', admin: type('boolean').describe('may edit').default(true) }).describe('a member'),
+    {},
+  ],
   ['exactOptional', v.object({ ...vBase.entries, status: v.exactOptional(v.string(), 'active') }), {}],
   ['v.intersect', v.intersect([vBase, v.object({ status: v.optional(v.string(), 'active') })]), {}],
   ['a morph of arktype', type({ id: 'number', status: "string.trim = ' active'" }), {}],
@@ -41,21 +57,21 @@ test.each([
   expect(await opened.get(1)).toEqual(await things.get(1));
 });
 
-test('a bulk write is refused only if it filters by a computed field that a document lacks, also after a restart', async () => {
+test('a filter is refused only while a document lacks a computed field, also after a restart', async () => {
   const schema = base.transform((thing) => ({ status: 'active', ...thing }));
-  const { store } = await deploy(schema);
+  const { store, things } = await deploy(schema);
   await store.collection(defineThings(schema)).ready();
   const opened = await store.collections.open('things');
   await expect(opened.deleteMany('id', { filter: isInactive })).rejects.toThrow('depends on status');
-  expect(await opened.updateMany('id', { filter: ({ id }) => id === 1 }, { status: 'closed' })).toBe(1);
-  expect(await opened.deleteMany('id', { filter: isInactive })).toBe(1);
+  await expect(opened.update(1, uncalled)).rejects.toThrow('depends on status');
+  await things.update(1, {});
+  expect(await opened.deleteMany('id', { filter: (thing) => !isInactive(thing) })).toBe(1);
 });
 
 const withItems = (items: z.ZodType): unknown => base.extend({ items });
 const computedStatus = z.object({}).transform((item) => ({ status: 'active', ...item }));
 const optionalStatus = z.object({ status: z.string().optional() });
 const vStatus = v.object({ status: v.optional(v.string(), 'active') });
-const z3Status = z3.object({ status: z3.string().default('active') });
 const arkStatus = type({ status: "string = 'active'" });
 
 const endsInactive = (thing: Record<string, unknown>): boolean =>
@@ -72,7 +88,6 @@ test.each([
   ['a tuple', withItems(z.tuple([status, status])), [{ status: 'closed' }, {}]],
   ['a tuple of arktype', type({ id: 'number', items: ['string', arkStatus] }), ['a', {}]],
   ['a tuple of valibot', v.object({ ...vBase.entries, items: v.strictTuple([vStatus]) }), [{}]],
-  ['a readonly list of zod 3', z3.object({ id: z3.number(), items: z3.array(z3Status).readonly() }), [{}]],
   [
     'an overwritten list',
     withItems(z.array(optionalStatus.overwrite((item) => ({ status: 'active', ...item })))),
@@ -81,20 +96,11 @@ test.each([
   ['a list', withItems(z.array(computedStatus)), [{}]],
   ['a set', withItems(z.set(computedStatus)), new Set([{}])],
   ['a map', withItems(z.map(z.string(), status)), new Map([['a', {}]])],
-])('a bulk write that filters by an unpublished value in %s is refused', async (_, schema, items) => {
+])('a filter is refused for a document that lacks an unpublished value in %s', async (_, schema, items) => {
   const { things, opened } = await deploy(schema, { items });
   expect(lastItem(await things.get(1))).toEqual({ status: 'active' });
-  const deletion = opened.deleteMany('id', { filter: (thing) => isInactive(lastItem(thing)) });
+  const deletion = opened.deleteMany('id', { filter: uncalled });
   await expect(deletion).rejects.toThrow(/depends on items\.\*.*status/);
-  expect(await opened.deleteMany('id', { filter: (thing) => lastItem(thing)['other'] === undefined })).toBe(
-    1,
-  );
-});
-
-test('a filter that asks whether an unpublished value exists is refused', async () => {
-  const { opened } = await deploy(withItems(z.tuple([status])), { items: [{}] });
-  const deletion = opened.deleteMany('id', { filter: (thing) => !('status' in lastItem(thing)) });
-  await expect(deletion).rejects.toThrow('depends on items.*.status');
 });
 
 test.each([

@@ -301,7 +301,7 @@ test('an index that keeps missing fields has a missing or empty list under null'
 test('an increment adds no field to a date or a set', async () => {
   const { store, t } = await openWith(0);
   const inserted = await t.insert({ id: 0, members: new Set([1]), dueAt: new Date(0) });
-  const untyped = await store.collections.open('tickets');
+  const untyped = await store.collections.open('tickets', { force: true });
   await store.collections.dropIndex('tickets', 'byMember');
   for (const field of ['members.size', 'dueAt.day'])
     await expect(untyped.increment(0, field)).rejects.toMatchObject(refusal('not an object'));

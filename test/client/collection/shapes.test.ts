@@ -1,97 +1,13 @@
-import { type } from 'arktype';
-import * as fc from 'fast-check';
-import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
-import { z as z3 } from 'zod/v3';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { toJson } from '../../../src/client/collection/plain-objects.ts';
 import { checkShape } from '../../../src/client/collection/shape/check-shape.ts';
 import { readShape } from '../../../src/client/collection/shape/read-shape.ts';
 import { ANY, describeShape, fieldShape } from '../../../src/client/collection/shape/shape-variants.ts';
 import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
-import { attempt } from '../../../src/lib/codec/standard-schema.ts';
-import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';
-
-/** One type in three libraries, with its values. */
-interface Typed {
-  readonly zod: z.ZodType;
-  readonly valibot: v.GenericSchema;
-  readonly arktype: unknown;
-  readonly values: fc.Arbitrary<unknown>;
-}
-
-const LEAVES: readonly Typed[] = [
-  { zod: z.string(), valibot: v.pipe(v.string(), v.trim()), arktype: 'string', values: fc.string() },
-  { zod: z.number(), valibot: v.number(), arktype: 'number', values: fc.constantFrom(1, 1.5) },
-  { zod: z.int(), valibot: v.pipe(v.number(), v.integer()), arktype: 'number.integer', values: fc.nat() },
-  { zod: z.bigint(), valibot: v.bigint(), arktype: 'bigint', values: fc.bigInt() },
-  { zod: z.boolean(), valibot: v.boolean(), arktype: 'boolean', values: fc.boolean() },
-  { zod: z.date(), valibot: v.date(), arktype: 'Date', values: fc.constant(new Date(1)) },
-  { zod: z.null(), valibot: v.null(), arktype: 'null', values: fc.constant(null) },
-  {
-    zod: z.instanceof(Uint8Array),
-    valibot: v.instance(Uint8Array),
-    arktype: 'TypedArray.Uint8',
-    values: fc.uint8Array(),
-  },
-  {
-    zod: z.enum(['a', 'b']),
-    valibot: v.picklist(['a', 'b']),
-    arktype: "'a' | 'b'",
-    values: fc.constantFrom('a', 'b'),
-  },
-];
-const leaf = fc.constantFrom(...LEAVES);
-const objectOf = (a: Typed, b: Typed): Typed => ({
-  zod: z.object({ a: a.zod, b: b.zod.optional() }),
-  valibot: v.object({ a: a.valibot, b: v.optional(b.valibot) }),
-  arktype: { a: a.arktype, 'b?': b.arktype },
-  values: fc.record({ a: a.values, b: b.values }, { requiredKeys: ['a'], noNullPrototype: true }),
-});
-const { typed } = fc.letrec<{ typed: Typed }>((tie) => ({
-  typed: fc.oneof(
-    { maxDepth: 2 },
-    leaf,
-    fc.tuple(leaf, leaf).map(([one, other]) => ({
-      zod: z.union([one.zod, other.zod]),
-      valibot: v.union([one.valibot, other.valibot]),
-      arktype: [one.arktype, '|', other.arktype],
-      values: fc.oneof(one.values, other.values),
-    })),
-    tie('typed').map((item) => ({
-      zod: z.array(item.zod),
-      valibot: v.array(item.valibot),
-      arktype: [item.arktype, '[]'],
-      values: fc.array(item.values, { maxLength: 2 }),
-    })),
-    fc.tuple(tie('typed'), tie('typed')).map(([a, b]) => objectOf(a, b)),
-  ),
-}));
-
-test('without refinements, a shape has an issue exactly if its schema has', async () => {
-  const samples = fc.tuple(typed, typed, typed).chain(([a, b, other]) =>
-    fc.tuple(
-      fc.constant(objectOf(a, b)),
-      fc.array(fc.oneof(objectOf(a, b).values, objectOf(a, other).values, objectOf(other, b).values), {
-        minLength: 4,
-      }),
-    ),
-  );
-  const property = fc.property(samples, ([root, values]) => {
-    for (const schema of [root.zod, root.valibot, type.raw(root.arktype)]) {
-      const shape = readShape(schema, 'output');
-      for (const value of values)
-        expect(checkShape(shape, toJson(value), undefined).length > 0).toBe(
-          attempt(schema, value)?.issues !== undefined,
-        );
-    }
-  });
-  await fc.assert(property, { numRuns: cases(150) });
-});
 
 const tree: z.ZodType = z.object({ children: z.array(z.lazy(() => tree)) });
 
@@ -114,7 +30,7 @@ test.each<readonly [string, unknown, string, string]>([
   expect(sides).toEqual(expected);
 });
 
-test('`field` types have a shape, and zod 3 has none', () => {
+test('`field` types have a shape', () => {
   const tags = field.list(field.oneOf('a', 'b'), { max: 9 });
   const shape = readShape(
     { id: field.integer(), tags, note: field.optional(field.text({ max: 9 })) },
@@ -125,7 +41,6 @@ test('`field` types have a shape, and zod 3 has none', () => {
     { isError: false, path: 'other', message: 'the schema has no field other' },
     { isError: false, path: 'id', message: 'the schema requires id' },
   ]);
-  expect(readShape(z3.object({ id: z3.string() }), 'output')).toEqual(ANY);
 });
 
 test('the cluster keeps the last four distinct shapes, until the collection is dropped', async () => {

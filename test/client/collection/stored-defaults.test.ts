@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
@@ -23,7 +24,7 @@ test.each([
     message: expect.stringContaining(message),
     advice: expect.stringContaining('defineMigration'),
   });
-  expect(await (await store.collections.open('things')).get(250)).toEqual({ id: 250 });
+  expect(await (await store.collections.open('things', { defaults: false })).get(250)).toEqual({ id: 250 });
   await store.migrate([defineMigration('store-defaults', { collection })]);
   await t.ready();
   expect(await t.get(250)).toEqual(await t.get(250));
@@ -91,14 +92,87 @@ test.each([
   },
 );
 
-test('a read fails once a default that seemed constant has changed', async () => {
+test('every read adds the value that the definition has first got from a default', async () => {
   const store = open();
   let day = 1;
   const t = store.collection(defineThings(before.extend({ value: z.number().default(() => day) })));
   await store.collection(defineThings(before)).insert({ id: 1 });
   expect(await t.get(1)).toEqual({ id: 1, value: 1 });
   day++;
-  await expect(t.get(1)).rejects.toThrow('generated default at value');
+  expect(await t.get(1)).toEqual({ id: 1, value: 1 });
+  expect(await t.update(1, {})).toEqual({ id: 1, value: 1 });
+});
+
+const request = new AsyncLocalStorage<{ user: string }>();
+const REFUSED = 'generated default at value';
+
+test.each([
+  ['throws', z.string().default(() => request.getStore()!.user), REFUSED],
+  ['gives undefined', z.string().default(() => request.getStore()?.user as string), REFUSED],
+  [
+    'may give undefined',
+    z
+      .string()
+      .optional()
+      .default(() => request.getStore()?.user as string),
+    undefined,
+  ],
+  ['has a fallback', z.string().default(() => request.getStore()?.user ?? 'nobody'), 'nobody'],
+])('a default that %s outside a request gives no reader its own user', async (_, value, expected) => {
+  const store = open();
+  await store.collection(defineThings(before)).insert({ id: 1 });
+  const t = store.collection(defineThings(before.extend({ value, extra: z.unknown().optional() })));
+  const read = () =>
+    t.get(1).then(
+      (thing) => thing?.['value'],
+      ({ message }) => message.includes(REFUSED) && REFUSED,
+    );
+  const reads = [
+    await request.run({ user: 'ann' }, read),
+    await request.run({ user: 'bob' }, read),
+    await read(),
+  ];
+  expect(reads).toEqual([expected, expected, expected]);
+});
+
+test('each read gets its own copy of a default, and a transformation may replace a default', async () => {
+  const store = open();
+  const line = z
+    .object({ count: z.int(), total: z.int().default(0) })
+    .transform((each) => ({ ...each, total: 10 * each.count }));
+  const schema = before.extend({
+    tags: z.array(z.string()).default([]),
+    first: line.optional(),
+    lines: z.array(line),
+  });
+  const t = store.collection(defineThings(schema));
+  await store
+    .collection(defineThings(before.loose()))
+    .upsert({ id: 2, first: { count: 1 }, lines: [{ count: 2 }] });
+  ((await t.get(2))!['tags'] as string[]).push('mine');
+  expect(await t.get(2)).toEqual({
+    id: 2,
+    tags: [],
+    first: { count: 1, total: 10 },
+    lines: [{ count: 2, total: 20 }],
+  });
+});
+
+test('a read adds the default of the variant that accepts the document', async () => {
+  const store = open();
+  await store.collection(defineThings(before.loose())).insertMany([
+    { id: 1, n: 1 },
+    { id: 2, n: -1 },
+    { id: 3, n: 'a' },
+  ]);
+  const variant = (n: z.ZodType, sort: string) => before.extend({ n, sort: z.string().default(sort) });
+  const schema = z.union([
+    variant(z.number().min(0), 'plus'),
+    variant(z.number(), 'minus'),
+    variant(z.string(), 'text'),
+  ]);
+  const { documents } = await store.collection(defineThings(schema)).query('id');
+  expect(documents.map(({ sort }) => sort)).toEqual(['plus', 'minus', 'text']);
 });
 
 test('a transformation that reads the clock for some documents is refused each time', async () => {

@@ -140,11 +140,11 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'no call can follow it': 'close',
   'each of its arguments is an operation': 'txn().do txn().else tx.do',
   'it is internal': `uniqueClusterId metricsHistory requestNode unref leases.open locks.withdrawAll auth.enforcedPermissions
-    collections.shapeOf collections.shapesOf collections.readSnapshot held.lose lease.renewed lease.end registration.recover
+    collections.shapeOf collections.shapesOf collections.openForTool collections.readSnapshot held.lose lease.renewed lease.end registration.recover
     registration.sendHeartbeat queue().purgeWaiting
     secrets.rules secrets.write secrets.isSecret secrets.open secrets.encryptAgain secrets.forCurrentReaders secrets.protectKeys
     tx.completeWrites tx.commit tx.seal tx.commitWith tx.holds
-    tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
+    tx.collection().committed tx.collection().noteRead tx.collection().ignoreIncrements tx.collection().textOf tx.collection().replaceChecked
     tx.collection().normalize
     message.acknowledgementWith message.fail message.giveBackUnseen message.giveBackAndPause message.renew`,
 };

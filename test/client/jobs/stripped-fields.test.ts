@@ -55,7 +55,7 @@ test.each([
   await expect(send(fields, input)).rejects.toMatchObject({
     code: 'BAD_REQUEST',
     message: expect.stringContaining(`: ${path} is not a field`),
-    advice: expect.stringContaining('z.looseObject'),
+    advice: expect.stringMatching(/z\.looseObject.*drop fields on purpose/),
   });
 });
 

@@ -1,9 +1,7 @@
 import type { Command } from 'commander';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
-import { nested, patched } from '../../../../src/client/collection/plain-objects.ts';
 import type { AnyOf } from '../../../../src/client/collection/queries/index-range.ts';
 import type { IndexField } from '../../../../src/client/collection/queries/value-readings.ts';
-import { summandAt } from '../../../../src/client/collection/writes/increment.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
@@ -13,10 +11,10 @@ import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/
 import { CommandFailure, notFound } from '../../../output/failure.ts';
 import { print, printDone, printResult, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
+import { addForceFlag, type ForceFlag, openForCommand } from './force-flag.ts';
 import { onCollection } from './on-collection.ts';
-import { openForCommand, selectDocuments } from './query-flags.ts';
+import { selectDocuments } from './query-flags.ts';
 import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
-import { addForceFlag, checkWrite, type ForceFlag, restrictsWrites } from './shape-check.ts';
 import { typedValue } from './typed-value.ts';
 
 export const KEY_HELP = `
@@ -124,8 +122,9 @@ export async function locate(
   cli: CliContext,
   name: string,
   text: string,
+  flags: ForceFlag = {},
 ): Promise<Pick<IndexField, 'collection'> & { readonly key: DocumentKey }> {
-  const collection = await openForCommand(cli, name);
+  const collection = await openForCommand(cli, name, flags);
   const key = await typedValue(text, { collection, index: undefined, equal: [], read: cli.call });
   if (typeof key === 'string' || typeof key === 'number') return { collection, key };
   return { collection, key: text };
@@ -156,14 +155,8 @@ function addIncrementCommand(parent: Command): void {
       field: string,
       flags: DataFlags & ForceFlag & SchemaFlag & { readonly by: number },
     ) => {
-      const { collection, key } = await locate(cli, name, text);
-      const shapes = await cli.client.collections.shapesOf(name, cli.call);
+      const { collection, key } = await locate(cli, name, text, flags);
       const defined = await openDefined(cli, name, flags);
-      const stored =
-        defined !== undefined || !restrictsWrites(shapes) ? undefined : await collection.get(key, cli.call);
-      const old = stored && (summandAt(name, stored, field) ?? 0);
-      if (typeof old === 'number')
-        checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
       const value = await (defined ?? collection).increment(key, field, flags.by, cli.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));

@@ -1,8 +1,6 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
-import type { PlainObject } from '../../../../src/client/collection/plain-objects.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
-import { isPlain } from '../../../../src/lib/base/is-object.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
@@ -23,16 +21,10 @@ import {
 } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
+import { addForceFlag, type ForceFlag, openForCommand } from './force-flag.ts';
 import { onCollection } from './on-collection.ts';
-import {
-  addQueryFlags,
-  openForCommand,
-  type QueryFlags,
-  type SelectedDocuments,
-  selectDocuments,
-} from './query-flags.ts';
+import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
 import { addSchemaFlag, openDefined, type SchemaFlag } from './schema-flag.ts';
-import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
 
 interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
@@ -172,19 +164,16 @@ async function writeMany(
     throw badUsage(printable(`${message}; correct the condition, or add --force`));
   });
   const { index, range } = selected;
-  const defined = await openDefined(cli, name, flags);
-  const collection = defined ?? selected.collection;
-  if (patch !== undefined && defined === undefined)
-    checkWrite(await cli.client.collections.shapesOf(name, cli.call), patch, emptied(patch), flags);
+  const collection = (await openDefined(cli, name, flags)) ?? selected.collection;
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
     question: `${verb} them?`,
     gone: [`${plural(await countOf(cli, selected, flags), 'document')} of ${name}`],
   });
-  // Only an update can be refused, by a unique index or a quota.
+  // Only an update can be refused, by the shape, a unique index or a quota.
   if (patch !== undefined)
     await checkDryRun(cli, flags, async (dryRun) => {
-      const checked = (await openDefined(dryRun, name, flags)) ?? (await openForCommand(dryRun, name));
+      const checked = (await openDefined(dryRun, name, flags)) ?? (await openForCommand(dryRun, name, flags));
       return checked.updateMany(index, range, patch, { signal: dryRun.signal });
     });
   if (!(await isExplicitlyConfirmed(flags, look))) return;
@@ -194,15 +183,6 @@ async function writeMany(
     ? collection.deleteMany(index, range, options)
     : collection.updateMany(index, range, patch, options));
   printDone(flags, { collection: name, count }, `${verb.toLowerCase()}d ${plural(count, 'document')}`);
-}
-
-/** Returns a stored document in which a patch changes all that it names, and whose other fields are not checked. */
-function emptied(patch: PlainObject): PlainObject {
-  return Object.fromEntries(
-    Object.entries(patch).flatMap(([name, value]) =>
-      isPlain(value) && Object.keys(value).length > 0 ? [[name, emptied(value)]] : [],
-    ),
-  );
 }
 
 /** Counts by the index if that is exact, and otherwise reads the documents. */

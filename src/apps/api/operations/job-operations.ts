@@ -26,7 +26,6 @@ import { BYTES, optionalInteger, optionalText, payload, tagged } from '../field-
 import { isTime, TIME_RULE } from '../typed-body.ts';
 import { type ApiOperation, type Attempt, operation } from './operation.ts';
 import { readReceipt } from './receipts.ts';
-import { refuseUnreadFields } from './refuse-unread-fields.ts';
 
 export const FINISH: TOptional<TUnsafe<number>> = optionalInteger(
   `Visibility timeout in ms, after which another worker gets the job; ${JOB_VISIBILITY_TIMEOUT_MS} by default`,
@@ -72,7 +71,6 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       const send = client
         .job(definition)
         .op.send(input, { ...options, ...withoutUndefined({ id }), ...dueAt(at) });
-      refuseUnreadFields(definition.input.schema, 'input', input);
       tx.do(id === options.id ? send : markGeneratedId(send, definition));
       return { id };
     },
@@ -107,8 +105,7 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       const { delivery, retainsResult } = readReceipt(job, receipt);
       if (!hasResult && result !== undefined && result !== null)
         throw invalidBodyField('/result', 'is not declared by the job');
-      const text = hasResult ? output.write(result) : undefined;
-      refuseUnreadFields(output.schema, 'result', result);
+      const text = hasResult ? output.write(result, { isWhole: true }) : undefined;
       if (text !== undefined) tx.put(resultKey(job, delivery.id), text, { ttlMs: RESULT_TTL_MS });
       tx.do(acknowledgementOf(delivery, retainsResult ? text : undefined));
     },
@@ -141,7 +138,6 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       const { id = randomUUID() } = options;
       const definition = definitions.get('workflow', workflow);
       const start = client.workflow(definition).op.start(input, { ...options, id, ...dueAt(at) });
-      refuseUnreadFields(definition.job.input.schema, 'input', input);
       tx.do(id === options.id ? start : markGeneratedId(start, { hasResult: true }));
       started.push({ workflow, id });
       return { id };
@@ -161,7 +157,6 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       const { tx, client, definitions, started } = attempt;
       const definition = definitions.get('workflow', workflow);
       tx.do(client.workflow(definition).op.signal(toJobId(id), name as never, data as never));
-      refuseUnreadFields(definition.signals.get(name)?.schema, 'data', data);
       if (started.some((run) => run.workflow === workflow && run.id === id)) return;
       // A run that ends after this read leaves the signal unread, as may happen to any accepted signal.
       const outcome = await ifAllowed(queryRun(attempt, 'outcome', workflow, id));

@@ -1,8 +1,6 @@
 import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
-import { type PlainObject, toJson } from '../../../client/collection/plain-objects.ts';
-import { checkShape } from '../../../client/collection/shape/check-shape.ts';
-import { ANY } from '../../../client/collection/shape/shape-variants.ts';
+import { type PlainObject } from '../../../client/collection/plain-objects.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { defineWorkflow } from '../../../client/workflows/define-workflow.ts';
@@ -175,7 +173,10 @@ async function changeQueue(
 }
 
 async function changeDocument(action: DocumentAction, { client }: ActionContext): Promise<CommandResult> {
-  const collection = await client.collections.open(action.collection, { force: true, defaults: false });
+  const options = { force: 'force' in action && action.force, defaults: false };
+  const advice =
+    'Correct the value, edit the document through the application, or select "Ignore the schema".';
+  const collection = await client.collections.openForTool(action.collection, options, { advice });
   const published = await client.collections.shapesOf(action.collection);
   const { key = '' } = (await client.collections.describe(action.collection)) ?? {};
   // The filter runs in the transaction that writes, which makes it a compare-and-swap.
@@ -187,23 +188,8 @@ async function changeDocument(action: DocumentAction, { client }: ActionContext)
   if (action.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = action.set.map((field) => [field.name, valueOf(field)] as const);
-  const shapes = action.force === true ? undefined : published;
-  if (shapes?.derivesFields === true)
-    return refused(
-      'The application derives fields of this document, which this edit would leave stale. Edit it through the application, or select "Ignore the schema".',
-    );
-  const shape = shapes?.united ?? ANY;
-  const edit = (stored: PlainObject): PlainObject => {
-    const edited = Object.fromEntries([
-      ...Object.entries(stored).filter(([name]) => !action.unset.includes(name)),
-      ...set,
-    ]);
-    const [error] = checkShape(shape, toJson(edited), toJson(stored));
-    if (error === undefined) return edited;
-    throw new StoreError('BAD_REQUEST', error.message, {
-      advice: 'Correct the value, or select "Ignore the schema".',
-    });
-  };
+  const edit = (stored: PlainObject): PlainObject =>
+    Object.fromEntries([...Object.entries(stored).filter(([name]) => !action.unset.includes(name)), ...set]);
   return (await collection.updateMany(key, range, edit)) === 0 ? conflict : done('The document was saved.');
 }
 

@@ -73,6 +73,8 @@ export interface ShownDocument {
   readonly fields: readonly DocumentField[];
   /** What the application's schemas allow. */
   readonly shape: Shape;
+  /** Whether the schema has bounds or transformations, for which the server may refuse an edit. */
+  readonly hasRules: boolean;
   /** Whether the application derives fields, which an edit would leave stale. */
   readonly derivesFields: boolean;
 }

@@ -55,6 +55,7 @@ export const followCollections: ViewSource = async function* follow(context) {
       version: stored ? versionOf(stored) : '',
       fields: shownFields(stored ?? {}),
       shape: shapes.united,
+      hasRules: shapes.hasRules,
       derivesFields: shapes.derivesFields,
     };
     return { ...data, document, history: { changes: history.changes, problem: history.problem } };

@@ -5,7 +5,7 @@ import type { UntypedCollection } from '../../../client/collection/collections-c
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
 import { type PlainObject, ownValue } from '../../../client/collection/plain-objects.ts';
 import { type AnyIndexRange, anyOf } from '../../../client/collection/queries/index-range.ts';
-import { findOpenField } from '../../../client/collection/queries/open-field.ts';
+import { findOmittedField } from '../../../client/collection/queries/open-field.ts';
 import {
   type IndexField,
   readingsOf,
@@ -62,7 +62,7 @@ export async function readPage(open: OpenCollection, query: URLSearchParams): Pr
       cursor: query.get('cursor') ?? undefined,
     });
     const total = await collection.count(index, range);
-    const omitted = findOpenField(definition, range, (path) => shapes.mayBeMissing(path, status)) ?? '';
+    const omitted = findOmittedField(definition, range, { shapes, status }) ?? '';
     return {
       ...tableOf(documents, status.key, definition.on),
       total,

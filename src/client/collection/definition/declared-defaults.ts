@@ -2,36 +2,55 @@
 
 import type { Shape, ShapeVariant } from '../../../core/machine/features/collection/collection-types.ts';
 import { tryOr } from '../../../lib/base/try-or.ts';
-import type { StandardSchema } from '../../../lib/codec/standard-schema.ts';
+import { attempt, type StandardSchema } from '../../../lib/codec/standard-schema.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
-import { readDefaultsShape } from '../shape/read-shape.ts';
-import { isLiteral } from '../shape/shape-variants.ts';
+import { readShape } from '../shape/read-shape.ts';
+import type { SchemaLink } from '../shape/schemas/schema-node.ts';
+import { hasKind, isLiteral } from '../shape/shape-variants.ts';
 import { isSame } from './differences.ts';
 import { waitForClockTick } from './document-parser.ts';
 
+/** The result of a field's schema for a missing value. */
+interface Evaluation {
+  readonly isValid: boolean;
+  readonly value: unknown;
+  readonly readsClock: boolean;
+}
+
 /**
  * Returns what a schema accepts. The alternative `absent` of a field with a default has `default` if that is a constant,
- * and otherwise `isGenerated`.
+ * and otherwise `isGenerated`. A default that throws is generated, as is one that gives undefined for a required field.
  */
 export function readDeclaredDefaults(schema: StandardSchema): Shape {
-  const found: { variant: { default?: string; isGenerated?: true }; isConstant: () => boolean }[] = [];
-  const shape = readDefaultsShape(schema, (field, evaluate) => {
-    const { value, readsClock } = evaluateBesideClock(evaluate);
-    if (value === undefined) return field;
-    const variant = { kind: 'absent' as const };
-    const text = tryOr(() => toTypedJson(value), undefined);
-    const isConstant = (): boolean => !readsClock && isSame(value, tryOr(evaluate, undefined));
-    if (text !== undefined) found.push({ variant: Object.assign(variant, { default: text }), isConstant });
-    return [...field.filter(({ kind }) => kind !== 'absent'), variant];
+  const first = new Map<SchemaLink, Evaluation>();
+  const undecided = readShape(schema, 'input', {
+    withDefault(field, link) {
+      // A transformation may make a field optional, which only its result for a missing one shows.
+      if (field.some(({ kind, isTransformed }) => isTransformed ?? kind === 'absent'))
+        first.getOrInsertComputed(link, evaluateBesideClock);
+      return field;
+    },
   });
+  if (first.size === 0) return undecided;
   // A default may hold the function `Date.now` itself, which only another millisecond reveals.
-  if (found.length > 0) waitForClockTick();
-  for (const { variant, isConstant } of found) {
-    if (isConstant()) continue;
-    delete variant.default;
-    variant.isGenerated = true;
-  }
-  return shape;
+  if (first.values().some(({ value }) => value !== undefined)) waitForClockTick();
+  const decided = new Map(Array.from(first, ([link, evaluation]) => [link, decideDefault(link, evaluation)]));
+  return readShape(schema, 'input', {
+    withDefault(field, link) {
+      const absent = decided.get(link);
+      if (absent !== undefined) return [...field.filter(({ kind }) => kind !== 'absent'), absent];
+      const isOptional = first.get(link)?.isValid === true && !hasKind(field, 'absent');
+      return isOptional ? [...field, { kind: 'absent' }] : field;
+    },
+  });
+}
+
+/** Returns undefined if the field has got no value. */
+function decideDefault(link: SchemaLink, { value, readsClock }: Evaluation): ShapeVariant | undefined {
+  if (value === undefined) return undefined;
+  const isConstant = !readsClock && isSame(value, evaluateBesideClock(link).value);
+  const text = isConstant ? tryOr(() => toTypedJson(value), '') : '';
+  return text === '' ? { kind: 'absent', isGenerated: true } : { kind: 'absent', default: text };
 }
 
 /** Returns only what tools need of that shape: the fields that may be absent, and what tells the variants of a union apart. */
@@ -57,10 +76,7 @@ export function publishedDefaults(shape: Shape): Shape {
 }
 
 /** Evaluates a default, and notes whether it asks `Date` or `Temporal` for the time. Two values of a time in seconds would not show that. */
-function evaluateBesideClock(evaluate: () => unknown): {
-  readonly value: unknown;
-  readonly readsClock: boolean;
-} {
+function evaluateBesideClock({ schema, missing }: SchemaLink): Evaluation {
   const original = Date;
   let readsClock = false;
   const observed = new Proxy(original, {
@@ -83,8 +99,9 @@ function evaluateBesideClock(evaluate: () => unknown): {
     },
   });
   try {
-    const value = tryOr(evaluate, undefined);
-    return { value, readsClock };
+    const result = tryOr(() => attempt(schema, missing?.()), undefined);
+    const isValid = result !== undefined && result.issues === undefined;
+    return { isValid, value: isValid ? result.value : undefined, readsClock };
   } finally {
     Reflect.set(globalThis, 'Date', original);
     Reflect.set(temporal, 'Now', Now);

@@ -13,7 +13,7 @@ import {
 } from '../../../lib/codec/standard-schema.ts';
 import { issuesOfFields } from '../../stored-values.ts';
 import { type DocumentPath, type PlainObject, withoutUnset } from '../plain-objects.ts';
-import { readAnyShape } from '../shape/read-shape.ts';
+import { readShape } from '../shape/read-shape.ts';
 import { ANY } from '../shape/shape-variants.ts';
 import { type Differences, findDifferences, isSame, pathKey } from './differences.ts';
 import { declaredPart } from './unknown-fields.ts';
@@ -43,7 +43,7 @@ export class DocumentParser {
 
   /** What the schema's definition says that it accepts. */
   get accepted(): Shape {
-    return (this.#accepted ??= this.#schema === undefined ? ANY : readAnyShape(this.#schema, 'input'));
+    return (this.#accepted ??= this.#schema === undefined ? ANY : readShape(this.#schema, 'input'));
   }
 
   /**

@@ -27,7 +27,7 @@ import { INDEXABLE_ADVICE } from '../collection-errors.ts';
 import type { DefinedCollection, IndexValue } from '../define-collection.ts';
 import { copyOf, ownValue, toJson } from '../plain-objects.ts';
 import { describeShape, kindOf } from '../shape/shape-variants.ts';
-import { findOpenField, selectingFields } from './open-field.ts';
+import { findOpenField, omissionError, OPEN_FIELD, type OpenSpan, selectingFields } from './open-field.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -102,9 +102,6 @@ export const COUNT_ADVICE = 'To apply a filter, count the documents of `scan`.';
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const ANY_OF_ADVICE = 'Select several values with anyOf(...values).';
 const BINARY_ADVICE = 'Use `startsWith`, or an index of this field with the default collation.';
-const OMIT_ADVICE =
-  "To find them too, add an index with `missing: 'last'` under a new name. If they are not meant, give that field a bound, or declare `missing: 'omit'` for the index, which needs no rebuild.";
-const OPENED_OMIT_ADVICE = "If they are not meant, pass `missing: 'omit'` to collections.open().";
 const TYPE_ADVICE = 'Convert the value, since the schema does not parse the values of a query.';
 
 /**
@@ -117,15 +114,13 @@ export function spanOf(
   collection: DefinedCollection,
   indexName: string | undefined,
   range: AnyIndexRange,
-): IndexSpan {
+): OpenSpan {
   const span = enclosingSpan(collection, indexName, range);
   const { index } = span;
   if (index.on.length === 1 || collection.omitting?.includes(index.name) === true) return span;
-  const open = findOpenField(index, range, (path) => collection.shape.mayBeMissing(path));
-  if (open === undefined) return span;
-  const message = `the query of ${index.name} would miss the documents without ${open}, which that index omits`;
-  const advice = collection.isStored === true ? OPENED_OMIT_ADVICE : OMIT_ADVICE;
-  throw new StoreError('BAD_REQUEST', message, { advice, indexName: index.name });
+  const open = findOpenField(index, range, (path) => collection.shape.absenceOf(path));
+  if (open?.isCountable === false) throw omissionError(collection, index, open.path);
+  return open === undefined ? span : { ...span, [OPEN_FIELD]: open.path };
 }
 
 /** Like `spanOf`, for a part of a range that `spanOf` has accepted. */

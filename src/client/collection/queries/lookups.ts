@@ -28,7 +28,7 @@ export function getManyQuery(
 ): CollectionQuery & { readonly kind: 'get-many' } {
   const keys =
     isObject(requestedKeys) && Symbol.iterator in requestedKeys
-      ? Array.from(requestedKeys, (key) => channel.address(key).key)
+      ? Array.from(requestedKeys, (key) => channel.lookUp(key).key)
       : undefined;
   if (keys === undefined || keys.length > GET_MANY_KEYS_MAX)
     throw new StoreError('BAD_REQUEST', `getMany() needs a list of at most ${GET_MANY_KEYS_MAX} keys`);

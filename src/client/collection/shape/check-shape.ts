@@ -7,8 +7,9 @@
  * an error at `age`, a warning at `city`, and no issue at `name`.
  */
 
-import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import type { NumberBounds, Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
 import { excerpt } from '../../../lib/text/excerpt.ts';
 import {
   accepts,
@@ -16,35 +17,112 @@ import {
   describeShape,
   fieldShape,
   hasKind,
+  hasTransformedPart,
   isAny,
   itemShape,
   itemsOf,
+  kindOf,
+  objectsFor,
 } from './shape-variants.ts';
 
 /** A difference between a value and its shape. */
 export interface ShapeIssue {
-  /** True for a wrong kind or enum value. An unknown or a missing field only deserves a warning. */
+  /** False for an unknown or a missing field, and true for a wrong value. */
   readonly isError: boolean;
   readonly path: string;
   readonly message: string;
+  /** With `definition`, the value may be right, but only the application's definition can tell. */
+  readonly rule?: 'bounds' | 'definition';
 }
 
+/** Returns the issue of a changed value, without those of its parts; otherwise the shape by which to check the parts. */
+type Judge = (shape: Shape, json: unknown, path: string) => ShapeIssue | Shape;
+
+const BOUNDS: Readonly<
+  Record<keyof NumberBounds, readonly [words: string, holds: (sign: number) => boolean]>
+> = {
+  gt: ['greater than', (sign) => sign > 0],
+  gte: ['at least', (sign) => sign >= 0],
+  lt: ['less than', (sign) => sign < 0],
+  lte: ['at most', (sign) => sign <= 0],
+};
+
 /**
- * Returns the issues of the parts of a value that differ from the stored one.
+ * Returns the wrong kinds and enum values, and the unknown and missing fields, among the parts of a value that differ from
+ * the stored one.
  *
  * @param json - undefined if the field is missing
  * @param stored - undefined if the value is new
  */
 export function checkShape(shape: Shape, json: unknown, stored: unknown, path = ''): readonly ShapeIssue[] {
-  if (isAny(shape) || (stored !== undefined && JSON.stringify(json) === JSON.stringify(stored))) return [];
+  return checkChanges(judgeKind, shape, [json, stored], path);
+}
+
+/** Like `checkShape`, but returns the numbers that are out of bounds, and the values that the schema transforms. */
+export function checkRules(shape: Shape, json: unknown, stored: unknown): readonly ShapeIssue[] {
+  return checkChanges((...args) => judgeRules(shape, ...args), shape, [json, stored], '');
+}
+
+/** Whether two values of typed JSON are equal, whatever the order of their fields. */
+export function isSameJson(one: unknown, other: unknown): boolean {
+  if (!isObject(one) || !isObject(other) || Array.isArray(one) !== Array.isArray(other)) return one === other;
+  const names = Object.keys(one);
+  return (
+    names.length === Object.keys(other).length &&
+    names.every((name) => Object.hasOwn(other, name) && isSameJson(one[name], other[name]))
+  );
+}
+
+function judgeKind(shape: Shape, json: unknown, path: string): ShapeIssue | Shape {
   if (shape.length === 0)
-    return json === undefined ? [] : [{ isError: false, path, message: `the schema has no field ${path}` }];
+    return json === undefined ? shape : { isError: false, path, message: `the schema has no field ${path}` };
   if (json === undefined)
-    return hasKind(shape, 'absent') ? [] : [{ isError: false, path, message: `the schema requires ${path}` }];
-  if (!accepts(shape, json)) {
-    const actual = excerpt(JSON.stringify(json));
-    return [{ isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${actual}` }];
+    return accepts(shape, json) ? shape : { isError: false, path, message: `the schema requires ${path}` };
+  if (accepts(shape, json)) return shape;
+  const actual = excerpt(JSON.stringify(json));
+  return { isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${actual}` };
+}
+
+function judgeRules(root: Shape, shape: Shape, json: unknown, path: string): ShapeIssue | Shape {
+  const fields = fieldsOf(json);
+  const objects = fields === undefined || isAny(shape) ? [] : objectsFor(shape, fields);
+  const variants = objects.length > 0 ? objects : shape.filter((variant) => accepts([variant], json));
+  if (
+    variants.some(
+      ({ isTransformed, isRecursive }) => isTransformed ?? (isRecursive && hasTransformedPart(root)),
+    )
+  ) {
+    const message = `the schema transforms ${path || 'the document'}, which only the application's definition can do`;
+    return { isError: true, path, message, rule: 'definition' };
   }
+  if (kindOf(json) !== 'number') return variants;
+  const number = Number(isObject(json) ? json['$number'] : json);
+  const violations = variants.map(({ bounds = {} }) =>
+    Object.entries(bounds).flatMap(([name, bound]) => {
+      const [words, holds] = BOUNDS[name as keyof NumberBounds];
+      return holds(number - bound) ? [] : `${words} ${bound}`;
+    }),
+  );
+  if (violations.length === 0 || violations.some(({ length }) => length === 0)) return variants;
+  return {
+    isError: true,
+    path,
+    message: `${path} must be ${violations[0]?.[0]}, not ${number}`,
+    rule: 'bounds',
+  };
+}
+
+function checkChanges(
+  judge: Judge,
+  whole: Shape,
+  [json, stored]: readonly [json: unknown, stored: unknown],
+  path: string,
+): readonly ShapeIssue[] {
+  if (stored !== undefined && isSameJson(json, stored)) return [];
+  if (json === undefined && stored === undefined && hasKind(whole, 'absent')) return [];
+  const shape = judge(whole, json, path);
+  if ('message' in shape) return [shape];
+  if (shape.length === 0 || isAny(shape)) return [];
   const inner = (name: string | number): string => (path === '' ? String(name) : `${path}.${name}`);
   const fields = fieldsOf(json);
   if (fields === undefined) {
@@ -53,7 +131,7 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
     return itemsOf(json).flatMap((item, at) =>
       kept.has(JSON.stringify(item))
         ? []
-        : checkShape(itemShape(shape), item, itemsOf(stored)[at], inner(at)),
+        : checkChanges(judge, itemShape(shape), [item, itemsOf(stored)[at]], inner(at)),
     );
   }
   const after = new Map(Object.entries(fields));
@@ -61,6 +139,6 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
   // A new object must have all required fields. In a stored one, only a field that the write removes counts as missing.
   const expected = fieldsOf(stored) === undefined ? declaredNames(shape) : before.keys();
   return [...new Set([...after.keys(), ...expected])].flatMap((name) =>
-    checkShape(fieldShape(shape, name), after.get(name), before.get(name), inner(name)),
+    checkChanges(judge, fieldShape(shape, name), [after.get(name), before.get(name)], inner(name)),
   );
 }

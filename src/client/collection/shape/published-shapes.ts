@@ -1,23 +1,39 @@
-import type {
-  CollectionStatus,
-  IndexStatus,
-  Shape,
-} from '../../../core/machine/features/collection/collection-types.ts';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { type PlainObject, toJson } from '../plain-objects.ts';
+import { type Absence, absenceOf } from './absence-of.ts';
 import { applyDefaults, hasDefaults } from './apply-defaults.ts';
-import { checkShape, type ShapeIssue } from './check-shape.ts';
-import { mayBeMissing } from './may-be-missing.ts';
-import { accepts, ANY, fieldShape, isAny, itemShape, itemsOf, kindOf, shapeAt } from './shape-variants.ts';
+import { checkRules, checkShape, isSameJson, type ShapeIssue } from './check-shape.ts';
+import { type CounterBounds, readWidestBounds } from './counter-rules.ts';
+import {
+  accepts,
+  ANY,
+  fieldShape,
+  hasPart,
+  isAny,
+  itemShape,
+  itemsOf,
+  kindOf,
+  shapeAt,
+} from './shape-variants.ts';
 
 /** In a computed path, this stands for every item of a list or a set, and for the entries of a map. */
 export const EACH_ITEM = '*';
 /** The computed path that stands for those which cannot be published: too many, or with a dot in a name. */
 export const ANY_PATH = '**';
 
+export const STALE: ShapeIssue = {
+  isError: true,
+  path: '',
+  message: 'the collection has derived fields, which a write without its definition would leave stale',
+  rule: 'definition',
+};
+
 /** What tools may assume about a collection, from its published shapes and, where those leave a doubt, its documents. */
 export class PublishedShapes {
+  /** Whether no definition has published a shape. */
+  readonly isEmpty: boolean;
   /** What any of the shapes allows, which permits a write; `any` if there is none. */
   readonly united: Shape;
   /** Whether the newest definition derives fields, which a write without that definition would leave stale. */
@@ -26,6 +42,8 @@ export class PublishedShapes {
   readonly defaults: readonly Shape[];
   /** The paths at which a deployment's reads add a value that `defaults` do not describe. */
   readonly computed: readonly string[];
+  /** The newest shape that records bounds and transformations. */
+  readonly #ruled: Shape;
   readonly #newest: Shape;
   #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
@@ -35,8 +53,10 @@ export class PublishedShapes {
     const binding = shapes.map((shape) =>
       shape.some(({ derivesAnyField }) => derivesAnyField) ? ANY : shape,
     );
-    this.united = shapes.length === 0 ? ANY : binding.flat();
+    this.isEmpty = shapes.length === 0;
+    this.united = this.isEmpty ? ANY : binding.flat();
     this.#newest = binding[0] ?? ANY;
+    this.#ruled = shapes.find(([first]) => first?.recordsRules) ?? ANY;
     this.derivesFields = (shapes[0] ?? ANY).some(
       ({ derived, derivesAnyField }) => derived ?? derivesAnyField,
     );
@@ -70,12 +90,42 @@ export class PublishedShapes {
   }
 
   /**
-   * Whether a document may lack a field of an index. Where the newest shape cannot tell, the answer is whether the index
-   * omits any document now.
+   * Returns the reasons for which the application's definition would not store what a write changes.
+   *
+   * @param stored - the document that the write replaces, as typed JSON; undefined if there is none
+   * @param kinds - the shape that decides on kinds, enum values and fields
    */
-  mayBeMissing(path: string, { documents, indexes }: CollectionStatus): boolean {
-    const omitsAny = ({ on, entries = 0 }: IndexStatus): boolean => on.includes(path) && entries < documents;
-    return mayBeMissing(this.#newest, this.#newest[0]?.defaults ?? [], path) ?? indexes.some(omitsAny);
+  checkWrite(json: unknown, stored: unknown, kinds: Shape = this.united): readonly ShapeIssue[] {
+    const check = (before: unknown): readonly ShapeIssue[] => [
+      ...(this.derivesFields && !isSameJson(json, before) ? [STALE] : []),
+      ...checkShape(kinds, json, before),
+      ...checkRules(this.#ruled, json, before),
+    ];
+    const issues = check(stored);
+    if (issues.length === 0 || stored === undefined || this.defaults.length === 0) return issues;
+    // A default that the write only stores is no change.
+    const read = structuredClone(stored);
+    this.applyDefaults(read);
+    const remaining = new Set(check(read).map(({ message }) => message));
+    return issues.filter(({ message }) => remaining.has(message));
+  }
+
+  /** Whether the newest shape that records them has any bound or transformation. */
+  get hasRules(): boolean {
+    return hasPart(this.#ruled, ({ bounds, isTransformed }) => isTransformed ?? bounds !== undefined);
+  }
+
+  /** Returns the bounds that an increment must keep. */
+  boundsAt(path: string): CounterBounds {
+    return {
+      ...readWidestBounds(this.#ruled, path),
+      isInteger: readWidestBounds(this.united, path).isInteger,
+    };
+  }
+
+  /** Says whether a document may lack a field, by the newest shape. */
+  absenceOf(path: string): Absence {
+    return absenceOf(this.#newest, this.#newest[0]?.defaults ?? [], path);
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */

@@ -19,6 +19,7 @@ import { fieldsOf } from '../../../core/machine/features/collection/document-jso
 import { isRecord } from '../../../lib/base/is-object.ts';
 
 export const ANY: Shape = [{ kind: 'any' }];
+export const UNKNOWN: Shape = [{ kind: 'any', isUnknown: true }];
 
 /** Maximum number of alternatives that a message lists. */
 const ALTERNATIVES_SHOWN_MAX = 12;
@@ -50,15 +51,28 @@ export function isAny(shape: Shape): boolean {
   return hasKind(shape, 'any');
 }
 
-/** Whether a shape has a part that it does not describe, such as a tuple, a map or a recursive part. */
-export function hasUnknownPart(shape: Shape): boolean {
+export function isNumeric({ kind }: ShapeVariant): boolean {
+  return kind === 'number' || kind === 'integer';
+}
+
+/** Whether a variant of a shape, or of one of its fields or items, meets a condition. */
+export function hasPart(shape: Shape, meets: (variant: ShapeVariant) => boolean | undefined): boolean {
   return shape.some(
-    ({ kind, fields = {}, items }) =>
-      kind === 'any' ||
-      kind === 'map' ||
-      (kind === 'list' && items === undefined) ||
-      [items ?? [], ...Object.values(fields)].some(hasUnknownPart),
+    (variant) =>
+      meets(variant) === true ||
+      [variant.items ?? [], ...Object.values(variant.fields ?? {})].some((part) => hasPart(part, meets)),
   );
+}
+
+export function hasTransformedPart(shape: Shape): boolean {
+  return hasPart(shape, ({ isTransformed }) => isTransformed);
+}
+
+/** Whether a shape has a part in which the schema may add fields unseen, such as a tuple or a transformed object. */
+export function hasUnknownPart(shape: Shape): boolean {
+  return hasPart(shape, ({ kind, isUnknown, isTransformed, fields, items }) => {
+    return kind === 'any' || (isUnknown ?? (isTransformed && (fields ?? items) !== undefined));
+  });
 }
 
 /**
@@ -77,18 +91,17 @@ export function fieldShape(shape: Shape, name: string): Shape {
 }
 
 /**
- * Returns the first object of a shape that can accept a value, judging by its literal and its required fields.
+ * Returns the objects of a shape that can accept a value, judging by the kinds and literals of its fields.
  *
- * @param fieldOf - returns a field of the value as typed JSON
+ * @param fields - the value as typed JSON
  */
-export function objectFor(shape: Shape, fieldOf: (name: string) => unknown): Shape {
+export function objectsFor(shape: Shape, fields: Readonly<Record<string, unknown>>): Shape {
   const objects = shape.filter(({ kind }) => kind === 'object');
-  const fits = ({ fields = {} }: ShapeVariant): boolean =>
-    Object.entries(fields).every(([name, field]) => {
-      const value = fieldOf(name);
-      return value === undefined ? hasKind(field, 'absent') : !isLiteral(field) || accepts(field, value);
-    });
-  return objects.length > 1 ? objects.filter(fits).slice(0, 1) : objects;
+  const fits = (variant: ShapeVariant): boolean =>
+    Object.entries(variant.fields ?? {}).every(([name, field]) =>
+      Object.hasOwn(fields, name) ? accepts(field, fields[name]) : hasKind(field, 'absent'),
+    );
+  return objects.length > 1 ? objects.filter(fits) : objects;
 }
 
 /** Whether a shape lists all its values, as the field does that tells the variants of a union apart. */

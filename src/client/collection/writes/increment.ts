@@ -22,7 +22,7 @@ import { forKey, isCollectionRefusal, refusalWithKey, withKey } from '../collect
 import type { DefinedCollection, FieldAtPath, IndexPath } from '../define-collection.ts';
 import { type PlainObject, ownValue } from '../plain-objects.ts';
 import { keySpan } from '../queries/index-range.ts';
-import { UNBOUNDED } from '../shape/read-bounds.ts';
+import { UNBOUNDED } from '../shape/counter-rules.ts';
 import { fieldShape, hasKind, isAny } from '../shape/shape-variants.ts';
 import type { UpdateChain } from './write-order.ts';
 
@@ -68,8 +68,7 @@ export function incrementCommand(
   options: DocumentIncrementOptions<unknown>,
 ): IncrementField {
   checkIncrementArguments(field, by);
-  channel.requireDerivable();
-  const { name: collection, shape } = channel.defined;
+  const { name: collection, shape, guard } = channel.defined;
   const what = `the document of ${JSON.stringify(collection)}`;
   const reason = whyIncrementReads(channel.defined, field, options);
   if (reason !== undefined)
@@ -80,7 +79,7 @@ export function incrementCommand(
     throw withKey(new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(field)}`), key);
   if (shape.expectedKinds(field, by) !== undefined)
     throw withKey(new StoreError('BAD_REQUEST', `${field} of ${what} is not a number in its schema`), key);
-  const bounds = shape.boundsAt(field) ?? UNBOUNDED;
+  const bounds = guard?.checkIncrement(key, field, by) ?? shape.boundsAt(field) ?? UNBOUNDED;
   const { initial } = options;
   const fraction = [by, initial ?? 0].find((each) => !Number.isInteger(each));
   if (bounds.isInteger && fraction !== undefined)
@@ -103,7 +102,7 @@ export function incrementCommand(
     min: lower === -Infinity ? undefined : lower,
     max: upper === Infinity ? undefined : upper,
   };
-  return { kind: 'increment', ...channel.address(key), field, by, initial, ...limits };
+  return { kind: 'increment', ...channel.lookUp(key), field, by, initial, ...limits };
 }
 
 /** Says why the cluster cannot add to a field without the definition; undefined if it can. */
@@ -112,8 +111,10 @@ export function whyIncrementReads(
   field: string,
   { min, max }: DocumentIncrementOptions<unknown>,
 ): string | undefined {
-  const { shape, independentCounters } = defined;
+  const { shape, independentCounters, guard } = defined;
   if (shape.hasDerive) return 'which derive() needs';
+  if (typeof field === 'string' && guard?.listsValuesOf(field))
+    return `whose schema lists the values of ${field}`;
   if (independentCounters !== true && typeof field === 'string' && shape.mayRelate(field))
     return `whose schema may relate ${field} to another field`;
   const isDeclared = independentCounters === true && (min ?? max) !== undefined;

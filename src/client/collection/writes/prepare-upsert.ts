@@ -11,8 +11,12 @@ export function prepareUpsert(
   input: unknown,
   options: UpsertOptions,
 ): { readonly blind: PreparedWrite; readonly reading: Upsert['reading'] } {
-  const { shape } = channel.defined;
+  const { shape, guard } = channel.defined;
   const ttlMs = options.ttlMs ?? channel.defined.ttlMs;
+  if (guard !== undefined) {
+    const draft = channel.draft(options.replace === true ? 'replace' : 'merge', shape.parsed(input), ttlMs);
+    if (!guard.allowsAnywhere(draft.write.document)) return { blind: draft, reading: 'required' };
+  }
   if (options.replace !== true) {
     const { checked, reading } = channel.forInput(input, () => shape.upsert(input));
     return { blind: channel.prepareChecked('merge', checked, ttlMs), reading };

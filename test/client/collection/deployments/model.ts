@@ -73,12 +73,10 @@ export function declares(by: Deployment, name: string): boolean {
 
 /** Returns what a deployment reads: the stored document with defaults, except in a list that its schema would reorder. */
 export function viewOf(by: Deployment, stored: Order): Order {
-  const { plan, login, lines } = parsed(by, stored);
-  const isPaired = isDeepStrictEqual(
-    lines?.map(({ sku }) => sku),
-    stored.lines?.map(({ sku }) => sku),
-  );
-  return defined({ plan, ...(by.login === 'computed' && { login }), ...stored, ...(isPaired && { lines }) });
+  const { plan, login } = parsed(by, stored);
+  const lines =
+    by.lines !== 'absent' && by.gift === 'default' && stored.lines?.map((line) => ({ gift: false, ...line }));
+  return defined({ plan, ...(by.login === 'computed' && { login }), ...stored, ...(lines && { lines }) });
 }
 
 /** Returns the document after a write; undefined if there is none. */

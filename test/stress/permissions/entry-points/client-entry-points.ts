@@ -359,6 +359,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'collections.list': ({ collections }) => collections.list(),
   'collections.describe': ({ collections }) => collections.describe('x'),
   'collections.shapeOf': ({ collections }) => collections.shapeOf('x'),
+  'collections.openForTool': ({ collections }) => collections.openForTool('x', {}, {}),
   'collections.shapesOf': ({ collections }) => collections.shapesOf('x'),
   'collections.open': ({ collections }) => collections.open('x'),
   'collections.changes': ({ collections }) => collections.changes(['x']),

@@ -87,7 +87,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
         <Issues issues={unset.flatMap(issuesOf)} />
         {needsOverride && document.derivesFields && <p class="warning">{STALE_FIELDS}</p>}
         <div class="controls">
-          {needsOverride && (
+          {(needsOverride || (document.hasRules && changedNames.length > 0)) && (
             <Override isSet={force} onChange={() => setDraft({ base, fields, force: !force })} />
           )}
           <ActionButton

@@ -207,7 +207,7 @@ test('`import` replaces existing documents after asking, or keeps them', async (
   const { client, cwd, kvorum, atTerminal } = shellOf(cluster);
   const t = client.collection(tickets);
   await fill(t, 2);
-  const changed = { id: 't1', email: 'new' };
+  const changed = ticket(1, { email: 'new' });
   writeFileSync(join(cwd, 'new.jsonl'), linesOf([ticket(0), changed, ticket(2)]));
   expect(
     await Promise.all([

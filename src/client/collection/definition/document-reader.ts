@@ -1,0 +1,155 @@
+/** What a definition adds to a stored document when it reads it. */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { attempt, outputOf, type StandardSchema } from '../../../lib/codec/standard-schema.ts';
+import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
+import { withBuffers } from '../../stored-values.ts';
+import { withKey } from '../collection-errors.ts';
+import { copyOf, type DocumentPath, ownValue, type PlainObject } from '../plain-objects.ts';
+import { applyDefaults, findLackingDefault } from '../shape/apply-defaults.ts';
+import { readShape } from '../shape/read-shape.ts';
+import { hasPart, hasUnknownPart, partShape } from '../shape/shape-variants.ts';
+import { readDeclaredDefaults } from './declared-defaults.ts';
+import { areLists, findDifferences, isSame, itemsIn, type LoneField, pathKey } from './differences.ts';
+import { waitForClockTick } from './document-parser.ts';
+import { generatedDefaultError } from './incomplete-error.ts';
+
+/** What the definition has decided once, so that all its reads agree. */
+interface Decisions {
+  readonly defaults: Shape;
+  /** The parts of `defaults` that lead to a constant and to a generated default, which each read searches. */
+  readonly constants: Shape;
+  readonly generated: Shape;
+  /** The schema's output, if a function of the schema may add or change fields in it; otherwise empty. */
+  readonly computing: Shape;
+}
+
+/** Maximum number of computed paths for which a reader waits for the clock. The keys of a record can make any number. */
+const PATHS_MAX = 1_000;
+
+/**
+ * Adds a copy of each constant default that a document lacks, and then the fields that the schema computes. It never returns
+ * the schema's output, which would drop unknown fields, and transform stored values.
+ */
+export class DocumentReader {
+  readonly #collection: string;
+  readonly #key: string;
+  readonly #schema: StandardSchema;
+  /** A default may depend on the request, so it is evaluated in the context of the definition, not of its first reader. */
+  readonly #inOwnContext = AsyncLocalStorage.snapshot();
+  /** The paths of the computed values that have stayed the same across a tick of the clock. */
+  readonly #ignoringClock = new Set<string>();
+  #decided: Decisions | undefined;
+
+  /** @param key - the key field, by which errors name a document */
+  constructor(collection: string, key: string, schema: StandardSchema) {
+    this.#collection = collection;
+    this.#key = key;
+    this.#schema = schema;
+  }
+
+  /** What the schema accepts, with its defaults. See `readDeclaredDefaults`. */
+  get defaults(): Shape {
+    return this.#decisions.defaults;
+  }
+
+  /**
+   * Converts a stored document, as `JSON.parse` returns it, in place.
+   *
+   * @throws StoreError BAD_REQUEST with `refusesGenerated`, if it lacks a value that would differ with each read
+   */
+  read(json: unknown, { refusesGenerated }: { readonly refusesGenerated: boolean }): PlainObject {
+    const schema = this.#schema;
+    const { defaults, constants, generated, computing } = this.#decisions;
+    const lacksConstant = findLackingDefault(json, constants, 'default') !== undefined;
+    const lacking = refusesGenerated ? findLackingDefault(json, generated, 'isGenerated') : undefined;
+    // A transformation may replace a default, which only a comparison with the stored document shows.
+    const stored = lacksConstant && computing.length > 0 ? fromTaggedValue(copyOf(json)) : undefined;
+    if (lacksConstant) applyDefaults(json, [defaults], 'only');
+    const converted = fromTaggedValue(json) as PlainObject;
+    // If the schema rejects the document, it may expect a `Buffer` where the conversion has made a `Uint8Array`.
+    const first = attempt(schema, converted);
+    const document =
+      first?.issues === undefined ? converted : (withBuffers(schema, converted) as PlainObject);
+    const result = document === converted ? first : attempt(schema, document);
+    // A document that does not fit the schema gets no generated default, and no migration could store one.
+    if (result?.issues !== undefined) return document;
+    if (lacking !== undefined) this.#refuse(document, lacking);
+    const added = findDifferences(stored ?? document, result?.value).added.flatMap((field) => {
+      const parent = stored === undefined ? field.parent : partAt(document, field.path.slice(0, -1));
+      return isSame(ownValue(parent, field.path.at(-1) ?? ''), field.value) ? [] : { ...field, parent };
+    });
+    if (added.length === 0) return document;
+    for (const { parent, path, value } of refusesGenerated ? this.#repeatable(document, added) : added)
+      Reflect.set(parent, path.at(-1) ?? '', value);
+    return document;
+  }
+
+  /** Returns the added fields that each read may add, and refuses the others. */
+  #repeatable(document: PlainObject, added: readonly LoneField[]): readonly LoneField[] {
+    const { defaults, computing } = this.#decisions;
+    const computed = added.filter(({ path }) => {
+      const declared = path.reduce(partShape, defaults);
+      if (declared.some(({ isGenerated }) => isGenerated)) this.#refuse(document, path);
+      // Otherwise the field's own default has given the definition no value, so it gives a read none either.
+      return isComputedAt(computing, path) || declared.some((variant) => variant.default !== undefined);
+    });
+    if (computed.length === 0) return computed;
+    // Within one millisecond, both runs would read the same time. The wait blocks the process, so it happens only until a
+    // path has passed, and not at all once too many have.
+    const isFull = this.#ignoringClock.size >= PATHS_MAX;
+    const paths = isFull ? [] : computed.map(({ path }) => pathKey(path));
+    if (paths.some((path) => !this.#ignoringClock.has(path))) waitForClockTick();
+    const again = outputOf(this.#schema, document);
+    for (const { path, value } of computed)
+      if (!isSame(value, partAt(again, path))) this.#refuse(document, path);
+    for (const path of paths) this.#ignoringClock.add(path);
+    return computed;
+  }
+
+  #refuse(document: PlainObject, path: DocumentPath): never {
+    throw withKey(generatedDefaultError(this.#collection, path), document[this.#key]);
+  }
+
+  get #decisions(): Decisions {
+    return (this.#decided ??= this.#inOwnContext(() => {
+      const defaults = readDeclaredDefaults(this.#schema);
+      const output = readShape(this.#schema, 'output');
+      return {
+        defaults,
+        constants: leadingTo(defaults, 'default'),
+        generated: leadingTo(defaults, 'isGenerated'),
+        computing: hasUnknownPart(output) ? output : [],
+      };
+    }));
+  }
+}
+
+/** Omits the fields and items without such a default. An object of a union keeps its fields, which tell it from the others. */
+function leadingTo(shape: Shape, sort: 'default' | 'isGenerated'): Shape {
+  if (!hasPart(shape, (variant) => variant[sort] !== undefined)) return [];
+  if (shape.filter(({ kind }) => kind === 'object').length > 1) return shape;
+  return shape.map(({ fields = {}, items = [], ...variant }) => {
+    const kept = Object.entries(fields).map(([name, field]) => [name, leadingTo(field, sort)] as const);
+    const rest = leadingTo(items, sort);
+    const needed = kept.filter(([, field]) => field.length + rest.length > 0);
+    return { ...variant, fields: Object.fromEntries(needed), items: rest };
+  });
+}
+
+/** Whether a path leads through a part that the schema transforms, or that its shape does not describe. */
+function isComputedAt(shape: Shape, [step, ...rest]: DocumentPath): boolean {
+  if (step === undefined) return false;
+  return (
+    shape.some((each) => each.isTransformed ?? each.isUnknown) || isComputedAt(partShape(shape, step), rest)
+  );
+}
+
+/** Like `valueIn`, but a position may also be that of a set or a map. */
+function partAt(document: unknown, path: DocumentPath): PlainObject {
+  return path.reduce<unknown>(
+    (value, step) => ownValue(areLists(value, value) ? itemsIn(value) : value, step),
+    document,
+  ) as PlainObject;
+}

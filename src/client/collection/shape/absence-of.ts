@@ -1,0 +1,37 @@
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { declares, fieldShape, hasKind, isAny, shapeAt } from './shape-variants.ts';
+
+/**
+ * What shapes say about a field of the stored documents. If they cannot tell, a missing field is `possible`, or `unlikely`
+ * if the schema requires it by a rule that no shape describes.
+ */
+export type Absence = 'never' | 'unlikely' | 'possible' | 'declared';
+
+/**
+ * Says whether a stored document may lack the field at a path. A default counts as present, since it is stored before it
+ * is indexed.
+ *
+ * @param stored - what a write stores
+ * @param defaults - what the schema accepts, at least its optional fields. It tells where a transformation hides `stored`.
+ */
+export function absenceOf(stored: Shape, defaults: Shape, path: string): Absence {
+  const derived = stored.flatMap((variant) => variant.derived ?? []);
+  if (derived.some((each) => `${path}.`.startsWith(`${each}.`))) return 'possible';
+  if (isOptionalAt(stored, path) || isOptionalAt(defaults, path)) return 'declared';
+  if (!declares(stored, path)) return declares(defaults, path) ? 'unlikely' : 'possible';
+  const field = shapeAt(stored, path);
+  if (!isAny(field)) return 'never';
+  return field.some(({ isUnknown }) => isUnknown) ? 'unlikely' : 'possible';
+}
+
+/** Whether a shape declares that a field, or an object on its path, may be missing and has no default. */
+function isOptionalAt(shape: Shape, path: string): boolean {
+  let parent = shape;
+  for (const name of path.split('.')) {
+    if (hasKind(parent, 'null')) return true;
+    parent = fieldShape(parent, name);
+    if (parent.some((each) => each.kind === 'absent' && (each.default ?? each.isGenerated) === undefined))
+      return true;
+  }
+  return false;
+}
