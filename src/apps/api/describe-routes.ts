@@ -35,7 +35,7 @@ function subjectsOf(path: string, definitions: Definitions): readonly Subject[] 
   if (path.includes('{collection}'))
     return definitions.all('collection').map(({ name, shape }) => ({
       names: { collection: name },
-      shapes: { NewDocument: shape.accepted, Document: shape.stored },
+      shapes: { NewDocument: shape.input, Document: shape.stored },
     }));
   if (path.includes('{job}'))
     return definitions.all('job').map((job) => ({ names: { job: job.name }, shapes: shapesOf(job) }));

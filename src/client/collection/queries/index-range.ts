@@ -118,7 +118,7 @@ export function spanOf(
   const span = enclosingSpan(collection, indexName, range);
   const { index } = span;
   if (index.on.length === 1 || collection.omitting?.includes(index.name) === true) return span;
-  const open = findOpenField(index, range, (path) => collection.shape.absenceOf(path));
+  const open = findOpenField(index, range, (path) => collection.shape.mayBeMissing(path));
   if (open?.isCountable === false) throw omissionError(collection, index, open.path);
   return open === undefined ? span : { ...span, [OPEN_FIELD]: open.path };
 }

@@ -7,7 +7,7 @@ import type {
 } from '../../../core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { DefinedCollection } from '../define-collection.ts';
-import type { Absence } from '../shape/absence-of.ts';
+import type { Absence } from '../shape/may-be-missing.ts';
 import type { PublishedShapes } from '../shape/published-shapes.ts';
 
 /** Marks a span that is complete only while its index has every document. A symbol survives a spread, but is never sent. */
@@ -32,19 +32,19 @@ type Selection = { readonly equal?: readonly unknown[] | undefined } & Partial<
 export function findOpenField(
   { on, missing, each, where = [] }: IndexDefinition,
   range: Selection,
-  absenceOf: (path: string) => Absence,
+  mayBeMissing: (path: string) => Absence,
 ): { readonly path: string; readonly isCountable: boolean } | undefined {
   const selecting = selectingFields(range);
   if (missing !== undefined || selecting === 0) return undefined;
   const isRequired = (path: string): boolean =>
     where.some(({ field, equals }) => field === path && equals !== 'null');
-  const open = on.slice(selecting).filter((path) => absenceOf(path) !== 'never' && !isRequired(path));
+  const open = on.slice(selecting).filter((path) => mayBeMissing(path) !== false && !isRequired(path));
   // Fewer entries than documents prove nothing if the index also omits documents for another reason.
   const isCountable =
-    each === undefined && where.length === 0 && on.every((path) => absenceOf(path) !== 'declared');
+    each === undefined && where.length === 0 && on.every((path) => mayBeMissing(path) !== true);
   const path =
-    open.find((field) => absenceOf(field) === 'declared') ??
-    open.find((field) => absenceOf(field) === 'possible') ??
+    open.find((field) => mayBeMissing(field) === true) ??
+    open.find((field) => mayBeMissing(field) === 'possibly') ??
     (isCountable ? open[0] : undefined);
   return path === undefined ? undefined : { path, isCountable };
 }
@@ -55,7 +55,7 @@ export function findOmittedField(
   range: Selection,
   { shapes, status }: { readonly shapes: PublishedShapes; readonly status: CollectionStatus },
 ): string | undefined {
-  const open = findOpenField(index, range, (path) => shapes.absenceOf(path));
+  const open = findOpenField(index, range, (path) => shapes.mayBeMissing(path));
   return open?.isCountable === true && !omitsDocuments(status, index.name) ? undefined : open?.path;
 }
 

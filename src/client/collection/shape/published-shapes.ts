@@ -2,10 +2,10 @@ import type { Shape } from '../../../core/machine/features/collection/collection
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
 import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { type PlainObject, toJson } from '../plain-objects.ts';
-import { type Absence, absenceOf } from './absence-of.ts';
 import { applyDefaults, hasDefaults } from './apply-defaults.ts';
 import { checkRules, checkShape, isSameJson, type ShapeIssue } from './check-shape.ts';
 import { type CounterBounds, readWidestBounds } from './counter-rules.ts';
+import { type Absence, mayBeMissing } from './may-be-missing.ts';
 import {
   accepts,
   ANY,
@@ -124,8 +124,8 @@ export class PublishedShapes {
   }
 
   /** Says whether a document may lack a field, by the newest shape. */
-  absenceOf(path: string): Absence {
-    return absenceOf(this.#newest, this.#newest[0]?.defaults ?? [], path);
+  mayBeMissing(path: string): Absence {
+    return mayBeMissing(this.#newest, this.#newest[0]?.defaults ?? [], path);
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */

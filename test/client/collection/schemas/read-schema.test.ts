@@ -101,8 +101,7 @@ test.each(Object.keys(LIBRARIES))('the shape of a schema of %s agrees with its v
     const schema = tryOr(build, undefined) as Untyped;
     // Of a pipe that begins with `unknown`, `z.input` leaves only that, whose shape allows even a missing value.
     fc.pre(schema !== undefined && !/"input".*"afterUnknown"/.test(JSON.stringify(description)));
-    const [first, ...rest] = defineThings(schema).shape.stored;
-    const shape = [{ ...first!, recordsRules: true as const }, ...rest];
+    const shape = defineThings(schema).shape.stored;
     const shapes = new PublishedShapes([JSON.parse(JSON.stringify(shape))], expect.unreachable);
     const isUnknown = hasPart(shape, (variant) => variant.isUnknown);
     const mayBeUnknown = Object.keys(library.opaque).some((each) =>

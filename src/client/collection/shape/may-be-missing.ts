@@ -2,10 +2,10 @@ import type { Shape } from '../../../core/machine/features/collection/collection
 import { declares, fieldShape, hasKind, isAny, shapeAt } from './shape-variants.ts';
 
 /**
- * What shapes say about a field of the stored documents. If they cannot tell, a missing field is `possible`, or `unlikely`
- * if the schema requires it by a rule that no shape describes.
+ * Whether a stored document may lack a field. If shapes cannot tell, it `possibly` does, or the answer is undefined if the
+ * schema requires the field by a rule that no shape describes. Another release's client reads only whether this is truthy.
  */
-export type Absence = 'never' | 'unlikely' | 'possible' | 'declared';
+export type Absence = boolean | 'possibly' | undefined;
 
 /**
  * Says whether a stored document may lack the field at a path. A default counts as present, since it is stored before it
@@ -14,14 +14,14 @@ export type Absence = 'never' | 'unlikely' | 'possible' | 'declared';
  * @param stored - what a write stores
  * @param defaults - what the schema accepts, at least its optional fields. It tells where a transformation hides `stored`.
  */
-export function absenceOf(stored: Shape, defaults: Shape, path: string): Absence {
+export function mayBeMissing(stored: Shape, defaults: Shape, path: string): Absence {
   const derived = stored.flatMap((variant) => variant.derived ?? []);
-  if (derived.some((each) => `${path}.`.startsWith(`${each}.`))) return 'possible';
-  if (isOptionalAt(stored, path) || isOptionalAt(defaults, path)) return 'declared';
-  if (!declares(stored, path)) return declares(defaults, path) ? 'unlikely' : 'possible';
+  if (derived.some((each) => `${path}.`.startsWith(`${each}.`))) return 'possibly';
+  if (isOptionalAt(stored, path) || isOptionalAt(defaults, path)) return true;
+  if (!declares(stored, path)) return declares(defaults, path) ? undefined : 'possibly';
   const field = shapeAt(stored, path);
-  if (!isAny(field)) return 'never';
-  return field.some(({ isUnknown }) => isUnknown) ? 'unlikely' : 'possible';
+  if (!isAny(field)) return false;
+  return field.some(({ isUnknown }) => isUnknown) ? undefined : 'possibly';
 }
 
 /** Whether a shape declares that a field, or an object on its path, may be missing and has no default. */
