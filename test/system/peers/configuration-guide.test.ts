@@ -18,7 +18,7 @@ const PAGE = 'src/docs/guides/configuration.md';
 async function startNginx(directory: string): Promise<string> {
   const [port] = await freePorts(1);
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path temp;`);
-  const server = `server { listen 127.0.0.1:${port}; location / { return 404; } include conf.d/*.conf; }`;
+  const server = `server { listen 127.0.0.1:${port}; location / { return 404; } include kvorum.d/*.conf; }`;
   writeFileSync(
     join(directory, 'nginx.conf'),
     `pid nginx.pid; events {} http { access_log off; ${paths.join(' ')} ${server} }`,
@@ -87,9 +87,9 @@ test("the guide's script leaves no file that nginx refuses, and removes the last
   await until('the location', async () => (await probe(url)).ok);
   await client.kv.put('config/nginx/mode.conf', 'location /mode { retrun 200 fast; }');
   await expect(reload()).rejects.toThrow('retrun');
-  expect(readFileSync(join(cwd, 'conf.d/mode.conf'), 'utf8')).toBe(valid);
+  expect(readFileSync(join(cwd, 'kvorum.d/mode.conf'), 'utf8')).toBe(valid);
   await client.kv.delete('config/nginx/mode.conf');
   await reload();
   await until('its removal', async () => (await probe(url)).status === 404);
-  expect(readdirSync(join(cwd, 'conf.d'))).toEqual([]);
+  expect(readdirSync(join(cwd, 'kvorum.d'))).toEqual([]);
 });

@@ -3,6 +3,11 @@
 import { accessSync, constants, lstatSync, rmdirSync, rmSync, type Stats, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import {
+  type ExportPlan,
+  type FileWrite,
+  OTHERS_MODE,
+} from '../../../../src/apps/directories/plan-export.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { tryOr } from '../../../../src/lib/base/try-or.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
@@ -13,7 +18,6 @@ import { trySyncDirectory } from '../../../../src/lib/platform/sync-directory.ts
 import { writeSteps } from '../../../connection/write-steps.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import type { ExportPlan, FileWrite } from './plan-export.ts';
 
 /** Number of files that are written at once. */
 const WRITES_MAX = 16;
@@ -85,7 +89,7 @@ async function writeDraft(
   { path, value, replaced }: FileWrite,
   { isSecret }: { readonly isSecret: boolean },
 ): Promise<void> {
-  const mode = isSecret ? (replaced?.mode ?? 0o600) & ~0o007 : (replaced?.mode ?? FILE_MODE);
+  const mode = isSecret ? (replaced?.mode ?? 0o600) & ~OTHERS_MODE : (replaced?.mode ?? FILE_MODE);
   await using file = await open(draft, 'wx', mode);
   // The owner comes first, so that no other group can read the contents.
   if (replaced !== undefined) await copyOwner(file, replaced, path);

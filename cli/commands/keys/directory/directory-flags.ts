@@ -1,9 +1,13 @@
 /** The flags that `import` and `export` of a directory share. */
 
 import type { Command } from 'commander';
+import type { DirectoryOptions } from '../../../../src/apps/directories/select-files.ts';
 import { checkReplaceable } from '../../../../src/client/mvcc/replace-keys.ts';
+import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
+import { context } from '../../../context.ts';
 import { collect } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
+import { printWarning } from '../../../output/output.ts';
 
 /** The flags that both directions have. */
 export interface DirectoryFlags {
@@ -24,7 +28,7 @@ export function addSelectionFlags(command: Command): Command {
   return command
     .option(
       '--include <glob>',
-      'for a directory: also select these dot files, or files that git ignores (repeatable)',
+      'for a directory: also select these dot files, files that git ignores, or links that leave it (repeatable)',
       collect,
     )
     .option(
@@ -40,10 +44,17 @@ export function addSelectionFlags(command: Command): Command {
     .option('--no-git', 'for a directory: do not run git, so that ignored files count like all others');
 }
 
-/** Returns the prefix of a directory's keys. Without its slash, `config` would also select and prune `configs/`. */
-export function readDirectoryPrefix({ prefix }: DirectoryFlags): string {
+/** Checks the flags, and returns them as the options of the selection. */
+export function readDirectoryOptions(flags: DirectoryFlags): DirectoryOptions {
+  const { prefix } = flags;
+  // Without its slash, `config` would also select and prune `configs/`.
   if (prefix?.endsWith('/') !== true)
     throw badUsage('a directory needs a --prefix that ends with /, such as config/');
   checkReplaceable({ prefix });
-  return prefix;
+  return {
+    ...flags,
+    prefix,
+    gitEnvironment: flags.git ? context().env : undefined,
+    onUnmatched: (glob) => printWarning(`--exclude ${shellQuote(glob)} excludes no file and no key`),
+  };
 }

@@ -1,5 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { compileGlobs, FileSelection } from '../../../../src/apps/directories/file-selection.ts';
+import { findSyntaxError } from '../../../../src/apps/directories/find-syntax-error.ts';
+import { planExport } from '../../../../src/apps/directories/plan-export.ts';
+import { namePaths } from '../../../../src/apps/directories/skipped-paths.ts';
 import { readKeySnapshot } from '../../../../src/client/mvcc/replace-keys.ts';
 import { isEncrypted } from '../../../../src/lib/base/age-header.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -9,14 +13,13 @@ import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { printDone } from '../../../output/output.ts';
 import { applyExport, checkPaths } from './apply-export.ts';
-import { readDirectoryPrefix } from './directory-flags.ts';
-import { compileGlobs, FileSelection } from './file-selection.ts';
-import { findSyntaxError } from './find-syntax-error.ts';
-import { type ExportPlanFlags, planExport } from './plan-export.ts';
-import { namePaths, noteSkipped } from './skipped-paths.ts';
+import { type DirectoryFlags, readDirectoryOptions } from './directory-flags.ts';
+import { noteSkipped } from './note-skipped.ts';
 
 /** The flags of `kvorum export` that apply to a directory. */
-export interface ExportDirectoryFlags extends DataFlags, ExportPlanFlags {
+export interface ExportDirectoryFlags extends DataFlags, DirectoryFlags {
+  readonly force?: boolean;
+  readonly allowEmpty?: boolean;
   readonly dryRun?: boolean;
   readonly decrypt?: boolean;
   readonly encrypted?: boolean;
@@ -28,7 +31,8 @@ export async function exportDirectory(
   directory: string,
   flags: ExportDirectoryFlags,
 ): Promise<void> {
-  const prefix = readDirectoryPrefix(flags);
+  const options = readDirectoryOptions(flags);
+  const { prefix } = options;
   const { entries, revision } = await readKeySnapshot(client.kv, { prefix }, call);
   const selection = new FileSelection(flags);
   const values = [...entries.values()];
@@ -46,7 +50,7 @@ export async function exportDirectory(
     values[at] = await client.secrets.open(entry, call);
     secretPaths.add(path);
   }
-  const plan = planExport(directory, values, prefix, flags);
+  const plan = planExport(directory, values, { ...flags, ...options, secretPaths });
   const { keys, writes, deletions, skipped } = plan;
   checkPaths(directory, plan);
   await checkDeletions(directory, deletions, flags, client.channel.frameBytesMax ?? Infinity);

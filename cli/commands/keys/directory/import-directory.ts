@@ -1,5 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { compileGlobs } from '../../../../src/apps/directories/file-selection.ts';
+import { findSyntaxError } from '../../../../src/apps/directories/find-syntax-error.ts';
+import { selectFiles } from '../../../../src/apps/directories/select-files.ts';
+import { NAMED_PATHS_MAX } from '../../../../src/apps/directories/skipped-paths.ts';
 import { toBinary } from '../../../../src/client/bytes.ts';
 import {
   checkMessage,
@@ -18,18 +22,14 @@ import { checkDryRun, runChange } from '../../../connection/run-change.ts';
 import { context } from '../../../context.ts';
 import { type Change, type ConfirmFlags, printDryRun } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { CommandFailure } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { MASK, type Mask, readMask } from '../../../shared/mask-secrets.ts';
 import { differencePrompt, printReplaced, type Replaced, requireReplaced } from '../differences.ts';
 import { type MessageFlag, warnUnlessKept } from '../history/message-flag.ts';
-import { type DirectoryFlags, readDirectoryPrefix } from './directory-flags.ts';
-import { compileGlobs, FileSelection, withParents } from './file-selection.ts';
-import { findSyntaxError } from './find-syntax-error.ts';
-import { GitCheckout } from './git-checkout.ts';
-import { checkPruned, selectFiles } from './select-files.ts';
-import { NAMED_PATHS_MAX, noteSkipped } from './skipped-paths.ts';
+import { type DirectoryFlags, readDirectoryOptions } from './directory-flags.ts';
+import { noteSkipped } from './note-skipped.ts';
 
 /** The flags of `kvorum import` that apply to a directory. */
 export interface ImportDirectoryFlags extends DataFlags, ConfirmFlags, DirectoryFlags, MessageFlag {
@@ -52,35 +52,20 @@ export async function importDirectory(
   directory: string,
   flags: ImportDirectoryFlags,
 ): Promise<void> {
-  const prefix = readDirectoryPrefix(flags);
-  const { message } = flags;
-  checkMessage(message);
-  const selection = new FileSelection(flags);
-  const isSelected = (path: string): boolean => selection.skipReason(path) === undefined;
-  const { paths, skipped, hasIgnored } = selectFiles(directory, selection, flags);
+  const options = readDirectoryOptions(flags);
+  const { prefix } = options;
+  checkMessage(flags.message);
+  const read = { ...cli.call, ...withoutUndefined({ revision: flags.ifRev }) };
+  const current = await readKeySnapshot(cli.client.kv, { prefix }, read);
+  const keys = Array.from(current.entries.values(), ({ key }) => key.slice(prefix.length));
+  const { paths, skipped, pruned, describeCommit } = selectFiles(directory, keys, options);
   noteSkipped(flags, skipped);
-  // A failed checkout leaves an empty directory, which must not prune all keys.
-  if (paths.length === 0)
-    throw badUsage(`${printable(directory)} has no files to import; nothing was changed`);
-  const checkout = flags.git && message === undefined ? GitCheckout.find(directory) : undefined;
-  const revisionNote = withoutUndefined({
-    message: message ?? checkout?.describe(isSelected, { hasIgnored }),
-  });
-  const options = { ...cli.call, ...withoutUndefined({ revision: flags.ifRev }) };
-  const current = await readKeySnapshot(cli.client.kv, { prefix }, options);
+  const revisionNote = withoutUndefined({ message: flags.message ?? describeCommit() });
   const files = paths.map((path) => ({ path, key: prefix + path, source: join(directory, path) }));
   checkSizes(files, current, cli.client.channel.frameBytesMax ?? Infinity);
-  // The selection alone does not know the paths that lead through a link to a skipped file.
-  const named = new Set(skipped.map(({ path }) => path.replace(/\/$/, '')).filter(isSelected));
-  const isPrunable = (path: string): boolean =>
-    flags.prune === true && isSelected(path) && !withParents(path).some((each) => named.has(each));
-  const staying = [...current.entries].filter(([, { key }]) => !isPrunable(key.slice(prefix.length)));
+  const staying = [...current.entries].filter(([, { key }]) => !pruned.has(key.slice(prefix.length)));
   const mask = await readMask(cli.client, cli.call);
   const wanted: KeyValues = new Map([...staying, ...(await readFiles(files, mask, flags))]);
-  const pruned = [...current.entries].flatMap(([binary, { key }]) =>
-    wanted.has(binary) ? [] : key.slice(prefix.length),
-  );
-  if (flags.git) checkPruned(directory, pruned);
   await warnUnlessKept(cli, { prefix }, flags);
   const change = async ({ client, call }: CliContext): Promise<Replaced> =>
     requireReplaced(await replaceKeys(client.channel, current, wanted, revisionNote, call));

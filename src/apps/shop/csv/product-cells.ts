@@ -34,6 +34,8 @@ const FORMULA_ERROR = /^#(REF!|BEZUG!|N\/A|NV|VALUE!|WERT!|NAME\?|DIV\/0!|NUM!|Z
 export interface NumberStyle {
   /** The decimal separator, if known. */
   readonly decimal?: DecimalSign;
+  /** The decimal separator that the list's prices show, if they agree on one. */
+  readonly decimalOfPrices?: DecimalSign | undefined;
   /** The decimal separator that usually goes with the list's field separator. */
   readonly usualDecimal: DecimalSign;
   /** Currency of the shop. */
@@ -90,9 +92,11 @@ function inferDecimalSign(amount: string, usual: DecimalSign, digits: number): D
   return digits === 3 && sign === usual ? usual : undefined;
 }
 
-/** Parses a stock quantity. */
-export function readStock(cell: string, { decimal }: NumberStyle): number {
-  const { whole, fraction } = readNumber(cell, decimal);
+/** Parses a stock quantity. `1,500` is 1500 beside prices with a decimal point, but `1.000` stays ambiguous there. */
+export function readStock(cell: string, { decimal, decimalOfPrices }: NumberStyle): number {
+  const isGrouped =
+    decimalOfPrices !== undefined && bothReadings(cell) !== undefined && !cell.includes(decimalOfPrices);
+  const { whole, fraction } = readNumber(cell, decimal ?? (isGrouped ? decimalOfPrices : undefined));
   if (fraction !== '') throw new CellFault('is not a whole number of units');
   return Number(whole);
 }

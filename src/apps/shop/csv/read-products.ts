@@ -65,10 +65,13 @@ export function readProducts(
   const columns = readHeader(line, cells, currency);
   const usualDecimal = separator === ';' ? ',' : '.';
   const digits = minorDigits(currency);
-  const style = { ...(decimal !== undefined && { decimal }), usualDecimal, currency, digits } as const;
+  const given = { ...(decimal !== undefined && { decimal }), usualDecimal, currency, digits } as const;
+  const body = rows.slice(header + 1);
+  const style =
+    decimal === undefined ? { ...given, decimalOfPrices: decimalOfPrices(body, columns, given) } : given;
   const products: ListedProduct[] = [];
   const faults: ListError[] = [];
-  for (const row of rows.slice(header + 1)) {
+  for (const row of body) {
     if (row.cells.slice(columns.width).some((cell) => cell !== '')) {
       const advice = `put text that contains ${nameOf(separator)} in quotation marks`;
       faults.push({ line: row.line, message: `has more cells than the header: ${advice}` });
@@ -94,6 +97,27 @@ function findHeader(rows: readonly TableRow[]): number {
     );
   }
   return counts.indexOf(most);
+}
+
+/** Returns the decimal separator with which alone some prices can be read. Undefined if none shows it, or they disagree. */
+function decimalOfPrices(
+  rows: readonly TableRow[],
+  columns: ListColumns,
+  style: NumberStyle,
+): DecimalSign | undefined {
+  const shown = new Set<DecimalSign>();
+  for (const cell of new Set(rows.map((row) => cellOf(row, columns, 'price')))) {
+    if (!isReadable(cell, readPriceMinor, style)) continue;
+    const [only, other] = (['.', ','] as const).filter((decimal) =>
+      isReadable(cell, readPriceMinor, { ...style, decimal }),
+    );
+    if (only !== undefined && other === undefined) shown.add(only);
+  }
+  return shown.size === 1 ? [...shown][0] : undefined;
+}
+
+function cellOf({ cells }: TableRow, { at }: ListColumns, column: Column): string {
+  return fromSpreadsheetText(cells[at.get(column) ?? Infinity]?.trim() ?? '').trim();
 }
 
 /**
@@ -128,17 +152,18 @@ function isReadable(
 
 /** Parses one row. An invalid cell is recorded as an error, and its field is omitted. */
 function readProduct(
-  { line, cells }: TableRow,
-  { at }: ListColumns,
+  row: TableRow,
+  columns: ListColumns,
   style: NumberStyle,
   errors: ListError[],
 ): ListedProduct {
+  const { line } = row;
   const read = <Field extends string, T>(
     column: Column,
     field: Field,
     readCell: (cell: string, style: NumberStyle) => T,
   ): { readonly [Key in Field]?: T } => {
-    const cell = fromSpreadsheetText(cells[at.get(column) ?? Infinity]?.trim() ?? '').trim();
+    const cell = cellOf(row, columns, column);
     if (cell === '') return {};
     try {
       return { [field]: readCell(cell, style) } as { readonly [Key in Field]: T };

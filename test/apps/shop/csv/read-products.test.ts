@@ -255,3 +255,17 @@ test.each([
 ])('the separator of a list with %s is found', (_, text) => {
   expect(readProducts(Buffer.from(text)).products[0]).toMatchObject({ sku: 'A-1', priceMinor: 150 });
 });
+
+test.each([
+  [['1,299.00', '5'], '1,500', 1_500],
+  [['0,99', '5'], '1.000', 1_000],
+  [['0.99', '5'], '1.000', undefined],
+  [['0.99', '0,99'], '1,500', undefined],
+  [['4', '5'], '1,500', undefined],
+])('beside the prices %j, the stock %s is %s', ([one, other], cell, stock) => {
+  const { products, faults } = read(`sku;price;stock\nA;${other};${cell}\nB;${one};1\n`);
+  expect([products[0]?.stock, faults.map(({ message }) => message)]).toEqual([
+    stock,
+    stock === undefined ? [expect.stringContaining('may mean')] : [],
+  ]);
+});

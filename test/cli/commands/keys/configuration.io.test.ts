@@ -241,6 +241,9 @@ test('variables come in layers, without folder keys and byte order marks', async
   expect((await exec('env/', 'env/prod/')).stdout).toBe('base\nprod\ndb1\n');
   expect((await exec('env/prod/', 'env/')).stdout).toBe('base\nbase\ndb1\n');
   expect(await exec('env/', 'env/prod/', 'typo/')).toMatchObject({ status: 1, stdout: '' });
+  expect((await exec('env/prod/', 'none/')).stderr).toContain('add --optional-prefix none/');
+  expect((await exec('env/', 'env/prod/', 'none/ --optional-prefix none/')).stdout).toBe('base\nprod\ndb1\n');
+  expect(await exec('env/prod/ --optional-prefix none/')).toMatchObject({ status: 2, stdout: '' });
 });
 
 test('all layers are read at one revision', async () => {
@@ -249,7 +252,10 @@ test('all layers are read at one revision', async () => {
   await write('0');
   for (const value of ['1', '2', '3']) {
     // The write is sent while the first layer is being read.
-    const [{ A, B }] = await Promise.all([readPrefixVariables(client, ['one/', 'two/'], {}), write(value)]);
+    const [{ A, B }] = await Promise.all([
+      readPrefixVariables(client, { envPrefix: ['one/', 'two/'] }, {}),
+      write(value),
+    ]);
     expect(A).toBe(B);
   }
 });

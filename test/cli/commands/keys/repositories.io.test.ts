@@ -44,7 +44,7 @@ test('an ignored file stops an import until a flag names it, unless the whole di
     'skipped by --exclude: local.env',
   );
   expect(await stored()).toEqual({ a: '1' });
-  await kvorum(IMPORT, repo, '--include', '{**,.*,.git/**}', '--exclude', 'out/');
+  await kvorum(IMPORT, repo, '--include', '{**,.*,.git/**}', '--include', '*.env', '--exclude', 'out/');
   expect(Object.keys(await stored())).toEqual(['.gitignore', 'app/a', 'app/local.env']);
   await kvorum(IMPORT, join(repo, 'out'));
   expect(await stored()).toEqual({ '.gitignore': expect.any(String), 'b.env': '2' });
@@ -94,6 +94,83 @@ test('an --exclude that is relative to the working directory is refused instead 
       expect(await excluding(line, glob)).toMatchObject({ status: 0 });
   }
   expect([await stored(), existsSync(join(cwd, 'repo/private/b'))]).toEqual([{ a: '' }, true]);
+});
+
+test('an --exclude that matches nothing is named, and refused if it begins with the prefix', async () => {
+  const { client, kvorum, stored } = await setUp();
+  const tree = directoryOf({ a: '' });
+  await client.kv.put('config/runtime/leader', '');
+  for (const line of [IMPORT, EXPORT]) {
+    const { stderr } = await kvorum(line, tree, '--exclude', 'runtme', '--exclude', 'runtime', '--dry-run');
+    expect(stderr.match(/^warning: .*/gm)).toEqual(['warning: --exclude runtme excludes no file and no key']);
+    expect(await kvorum(line, tree, '--exclude', 'config/runtime')).toMatchObject(
+      failure('--exclude /runtime'),
+    );
+  }
+  expect(await stored()).toEqual({ 'runtime/leader': '' });
+});
+
+test("an ignored directory's own .gitignore counts, however the directory is named", async () => {
+  const { kvorum, stored } = await setUp();
+  const files = { 'local/.gitignore': '*.key\n', 'local/tls/a.env': '', 'local/tls/b.key': '' };
+  const repo = checkoutOf({ '.gitignore': 'local/\n*.env\n', ...files });
+  expect(await kvorum(IMPORT, join(repo, 'local'))).toMatchObject(failure('git ignores "tls/b.key";'));
+  expect(await kvorum(IMPORT, join(repo, 'local/tls'))).toMatchObject(failure('git ignores "b.key";'));
+  expect(await kvorum(IMPORT, repo, '--include', 'local')).toMatchObject(
+    failure('git ignores "local/tls/b.key";'),
+  );
+  await kvorum(IMPORT, repo, '--include', 'local', '--include', '*.key');
+  expect(Object.keys(await stored())).toEqual(['local/tls/a.env', 'local/tls/b.key']);
+});
+
+test('a file that git overlooks counts as changed only if git would call it so', async () => {
+  const { kvorum } = await setUp();
+  const repo = checkoutOf({ '.gitattributes': '* text eol=crlf\n', 'app/db': 'a\r\n' });
+  git(repo, 'update-index', '--skip-worktree', 'app/db');
+  expect(await kvorum(IMPORT, join(repo, 'app'))).toMatchObject({ status: 0 });
+  writeFileSync(join(repo, 'app/db'), 'b\r\n');
+  expect(await kvorum(IMPORT, join(repo, 'app'))).toMatchObject(failure('overlooks the changes of "db"'));
+});
+
+test('a mounted ConfigMap is imported without flags', async () => {
+  const { kvorum, stored } = await setUp();
+  const tree = directoryOf({ '..2027_01_10/app.yaml': 'a: 1', '..2027_01_10/nginx/site': '' });
+  symlinkSync('..2027_01_10', join(tree, '..data'));
+  for (const name of ['app.yaml', 'nginx']) symlinkSync(`..data/${name}`, join(tree, name));
+  await kvorum(IMPORT, tree);
+  expect(await stored()).toEqual({ 'app.yaml': 'a: 1', 'nginx/site': '' });
+});
+
+test("a link that --include names is read outside the directory, with that place's state in git", async () => {
+  const { client, kvorum, stored } = await setUp();
+  await client.past.keepPrefix('config/', { revisionsMax: 9 });
+  const repo = checkoutOf({ 'common/timeout': '1', 'other/a': '', 'staging/name': '' });
+  const staging = join(repo, 'staging');
+  symlinkSync('../common', join(staging, 'common'));
+  git(repo, 'add', '.');
+  git(repo, 'commit', '--message', 'Link');
+  const publish = () => kvorum(IMPORT, staging, '--include', 'common');
+  await publish();
+  writeFileSync(join(repo, 'common/timeout'), '2');
+  await publish();
+  const revisions = await Array.fromAsync(client.past.revisions('config/'));
+  expect(revisions.map(({ message }) => message?.includes('uncommitted'))).toEqual([true, false]);
+  for (const [target, problem] of [
+    ['../other', 'no selected file'],
+    ['../staging', 'a cycle'],
+    ['..', 'a cycle'],
+  ] as const) {
+    symlinkSync(target, join(repo, 'common/link'));
+    expect(await publish()).toMatchObject(failure(`${problem}: "common/link"`));
+    rmSync(join(repo, 'common/link'));
+  }
+  git(repo, 'rm', '-rf', 'common');
+  git(repo, 'update-index', '--add', '--cacheinfo', `160000,${git(repo, 'rev-parse', 'HEAD').trim()},common`);
+  mkdirSync(join(repo, 'common'));
+  expect(await publish()).toMatchObject(failure('not checked out "common/timeout"'));
+  symlinkSync('../.git', join(staging, 'data'));
+  expect(await kvorum(IMPORT, staging, '--include', '{common,data}')).toMatchObject(failure('file: "data"'));
+  expect(await stored()).toEqual({ 'common/timeout': '2', name: '' });
 });
 
 test('--prune stops at the keys of files that git has not checked out', async () => {
@@ -146,10 +223,10 @@ test('if git fails or is missing in a checkout, both commands stop and name --no
 test('a link is read if its target is selected, and an export leaves it alone', async () => {
   const { client, kvorum, stored } = await setUp();
   const outside = directoryOf({ file: 'outside' });
-  const tree = directoryOf({ 'available/site': '1', 'available/.secret': '', '.env': '' });
+  const tree = directoryOf({ 'available/site': '1', 'available/.secret': '', '.git/config': '' });
   symlinkSync(join(tree, 'available/site'), join(tree, 'default'));
   symlinkSync('available', join(tree, 'enabled'));
-  for (const target of [join(outside, 'file'), '.env', 'missing', '.', 'available/link']) {
+  for (const target of [join(outside, 'file'), '.git', 'missing', '.', 'available/link']) {
     const link = join(tree, 'available/link');
     symlinkSync(target.startsWith('/') || target === '.' ? target : `../${target}`, link);
     expect(await kvorum(IMPORT, tree)).toMatchObject(failure('"available/link"'));

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
@@ -80,6 +80,9 @@ test('each reader gets the plaintext with the identity, and without it fails and
     ).toEqual([0, expect.stringContaining('hunter2')]);
   }
   expect(statSync(join(cwd, 'out/s/PIN')).mode & 0o777).toBe(0o600);
+  chmodSync(join(cwd, 'out/s/PIN'), 0o644);
+  await reader('export out/ --prefix c/ --decrypt --force');
+  expect(statSync(join(cwd, 'out/s/PIN')).mode & 0o777).toBe(0o640);
   expect(await reader('export other/ --prefix c/')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('--decrypt'),

@@ -3,18 +3,20 @@
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { join, parse, resolve } from 'node:path';
-import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
-import { ALLOWS_BACKSLASH_IN_NAMES } from '../../../../src/lib/platform/files.ts';
-import { badUsage, notFound } from '../../../output/failure.ts';
-import { isDirectoryMarker } from '../../../shared/is-directory-marker.ts';
-import type { DirectoryFlags } from './directory-flags.ts';
+import type { KeyValue } from '../../client/kv/key-value.ts';
+import { OperationError } from '../../lib/base/operation-error.ts';
+import { ALLOWS_BACKSLASH_IN_NAMES } from '../../lib/platform/files.ts';
 import { FileSelection, parentsOf, withParents } from './file-selection.ts';
-import { readIgnored } from './git-checkout.ts';
+import { GitStates } from './git-states.ts';
+import { isDirectoryMarker } from './is-directory-marker.ts';
 import { type DirectoryEntry, listDirectory, pathsOf } from './list-directory.ts';
+import type { DirectoryOptions } from './select-files.ts';
 import type { SkippedPath } from './skipped-paths.ts';
 
-/** The flags that decide what an export changes. */
-export interface ExportPlanFlags extends DirectoryFlags {
+/** What decides the changes of an export. */
+export interface ExportOptions extends DirectoryOptions {
+  /** The files with decrypted secrets. */
+  readonly secretPaths: ReadonlySet<string>;
   readonly force?: boolean;
   readonly allowEmpty?: boolean;
 }
@@ -43,52 +45,57 @@ export interface ExportPlan {
 type Files = ReadonlyMap<string, Uint8Array>;
 type Existing = ReadonlyMap<string, DirectoryEntry>;
 
+/** The permissions of other users, which a file with a decrypted secret loses. */
+export const OTHERS_MODE = 0o007;
 /** Maximum size in bytes of a file's name on common file systems. */
 const NAME_BYTES_MAX = 255;
 
-/** @throws CommandFailure if there is no key, or a key cannot become a file */
-export function planExport(
-  root: string,
-  keys: readonly KeyValue[],
-  prefix: string,
-  flags: ExportPlanFlags,
-): ExportPlan {
+/** @throws OperationError if there is no key, or a key cannot become a file */
+export function planExport(root: string, keys: readonly KeyValue[], options: ExportOptions): ExportPlan {
+  const { prefix } = options;
   // An unset variable turns "$DIR/" into the root.
-  if (flags.prune === true && resolve(root) === parse(resolve(root)).root)
+  if (options.prune === true && resolve(root) === parse(resolve(root)).root)
     throw badUsage('--prune never deletes from the root directory; nothing was written');
-  const selection = new FileSelection(flags);
-  const entries = existsSync(root) ? listDirectory(root, selection) : [];
+  const selection = new FileSelection(options);
+  const entries = existsSync(root) ? listDirectory(root, selection, { followsLinks: false }) : [];
+  const keyPaths = keys.map(({ key }) => key.slice(prefix.length));
+  const all = [...entries.map(({ path }) => path), ...keyPaths];
+  selection.checkExcludes(root, prefix, all).forEach((glob) => options.onUnmatched(glob));
   const existing: Existing = new Map(entries.map((entry) => [entry.path, entry]));
   const { files, skipped } = toFiles(keys, prefix, selection, existing);
   // A mistyped prefix must not prune all files.
-  if (files.size === 0 && !skipped.some(({ reason }) => reason === 'link') && flags.allowEmpty !== true)
-    throw notFound(
+  if (files.size === 0 && !skipped.some(({ reason }) => reason === 'link') && options.allowEmpty !== true)
+    throw new OperationError(
+      'NOT_FOUND',
       `there are no ${skipped.length === 0 ? '' : 'selected '}keys with the prefix ${JSON.stringify(prefix)}; nothing was written`,
       'If that is intended, add --allow-empty.',
     );
   const selected = pathsOf(entries, ['file']);
-  if (selected.length > 0 && flags.force !== true)
+  if (selected.length > 0 && options.force !== true)
     throw badUsage(`${root} is not empty: add --force to replace its files`);
-  const others = flags.prune === true ? selected.filter((path) => !files.has(path)) : [];
-  const isIgnored = flags.git && others.length > 0 ? readIgnored(root, entries) : () => false;
-  const spared = new Set(selection.findUnnamed(pathsOf(entries, ['file', 'link']), isIgnored));
+  const others = options.prune === true ? selected.filter((path) => !files.has(path)) : [];
+  const git = others.length === 0 ? undefined : new GitStates(root, entries, options.gitEnvironment);
+  const spared = new Set(
+    git && selection.findUnnamed(git.candidates(entries, keyPaths, selection), { isLiteral: true }),
+  );
   const deletions = others.filter((path) => !spared.has(path));
-  const emptied = flags.prune === true ? findEmptied(entries, deletions, files) : [];
+  const emptied = options.prune === true ? findEmptied(entries, deletions, files) : [];
   const removed = new Set([...deletions, ...emptied]);
   checkUnobstructed(
     files,
     entries.filter(({ path }) => !removed.has(path)),
-    flags,
+    options,
   );
   const writes = [...files].flatMap(([path, value]) => {
     const replaced = existing.get(path)?.kind === 'file' ? statSync(join(root, path)) : undefined;
     const isSame = replaced?.size === value.length && readFileSync(join(root, path)).equals(value);
-    return isSame ? [] : { path, value, replaced };
+    const isExposed = options.secretPaths.has(path) && ((replaced?.mode ?? 0) & OTHERS_MODE) !== 0;
+    return isSame && !isExposed ? [] : { path, value, replaced };
   });
   return { keys: files.size, writes, deletions, emptied, skipped };
 }
 
-/** @throws CommandFailure BAD_USAGE if a selected key cannot be a path */
+/** @throws OperationError BAD_USAGE if a selected key cannot be a path */
 function toFiles(
   keys: readonly KeyValue[],
   prefix: string,
@@ -140,11 +147,7 @@ function findEmptied(
 }
 
 /** Refuses anything that stays where the keys need a directory, or a regular file. */
-function checkUnobstructed(
-  files: Files,
-  staying: readonly DirectoryEntry[],
-  { prune }: ExportPlanFlags,
-): void {
+function checkUnobstructed(files: Files, staying: readonly DirectoryEntry[], { prune }: ExportOptions): void {
   const needed = new Set([...files.keys()].flatMap(parentsOf));
   const obstacle = staying.find(
     ({ path, kind }) => (files.has(path) && kind !== 'file') || (needed.has(path) && kind !== 'directory'),
@@ -157,4 +160,8 @@ function checkUnobstructed(
   throw badUsage(
     `a key needs the path ${name}, but --prune never deletes ${JSON.stringify(spared.path)}: move or delete that; nothing was written`,
   );
+}
+
+function badUsage(message: string): OperationError {
+  return new OperationError('BAD_USAGE', message);
 }

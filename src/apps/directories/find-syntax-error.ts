@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { isEncrypted } from '../../../../src/lib/base/age-header.ts';
-import { findJsonError, isJsonName } from '../../../../src/lib/config/find-json-error.ts';
+import { isEncrypted } from '../../lib/base/age-header.ts';
+import { findJsonError, isJsonName } from '../../lib/config/find-json-error.ts';
 
 /** Checks a file whose name says that it is JSON or YAML. */
 export async function findSyntaxError(path: string, value: Buffer): Promise<string | undefined> {
@@ -8,5 +8,5 @@ export async function findSyntaxError(path: string, value: Buffer): Promise<stri
   if (isEncrypted(value)) return undefined;
   if (!isUtf8(value)) return 'is not UTF-8';
   if (isJsonName(path)) return findJsonError(value.toString());
-  return (await import('../../../../src/lib/config/find-yaml-error.ts')).findYamlError(value.toString());
+  return (await import('../../lib/config/find-yaml-error.ts')).findYamlError(value.toString());
 }
