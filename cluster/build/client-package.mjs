@@ -25,15 +25,24 @@ export const WITHOUT_SERVER = {
   },
 };
 
-/** Minifies the chunk that contains `typebox`, to less than half its size. */
-export const MINIFIED_TYPEBOX = {
-  name: 'minified-typebox',
+/** Matches a module of the libraries that are loaded on first use, and of which the bundle has a copy. */
+const COPIED_LIBRARY = /[\\/]node_modules[\\/](?:typebox|age-encryption|@scure)[\\/]/;
+
+/**
+ * Keeps the package small. It minifies the chunks with those copies. The other CommonJS files, which only Jest and bundlers
+ * load, lose their whitespace and keep their names.
+ */
+export const MINIFIED = {
+  name: 'minified',
   renderChunk: {
     order: 'post',
-    handler: (code, { fileName, moduleIds }) =>
-      moduleIds.some((id) => /[\\/]node_modules[\\/]typebox[\\/]/.test(id))
-        ? minifySync(fileName, code, { mangle: { toplevel: true } }).code
-        : undefined,
+    handler(code, { fileName, moduleIds }) {
+      if (moduleIds.some((id) => COPIED_LIBRARY.test(id)))
+        return minifySync(fileName, code, { mangle: { toplevel: true } }).code;
+      return fileName.endsWith('.cjs')
+        ? minifySync(fileName, code, { mangle: false, compress: false }).code
+        : undefined;
+    },
   },
 };
 
