@@ -76,7 +76,10 @@ export class FileSelection {
    *
    * @param isLiteral - whether only a glob without wildcards counts
    */
-  findUnnamed({ levels, keys }: Candidates, { isLiteral = false } = {}): readonly string[] {
+  findUnnamed(
+    { levels, keys }: Candidates,
+    { isLiteral = false }: { readonly isLiteral?: boolean } = {},
+  ): readonly string[] {
     const ignored = [...levels].filter(([, level]) => level > 0);
     if (ignored.length === 0) return [];
     const naming = this.#includes.map(({ matches, matchesLiterally }) => ({
