@@ -62,6 +62,9 @@ const statement = fc.oneof(
 );
 type Statement = typeof statement extends fc.Arbitrary<infer Value> ? Value : never;
 
+/** The statements, and the uses of a step, that always end a turn. */
+const AWAITING: readonly string[] = ['send', 'poll', 'fetch', 'restart', 'awaited', 'settled'];
+
 /** What a run does: each signal's data is the index of the statement that sends it, or negative if it is early. */
 function model(program: readonly Statement[], early: readonly string[]) {
   const queues = new Map(
@@ -71,6 +74,8 @@ function model(program: readonly Statement[], early: readonly string[]) {
   const [seen, actions]: [unknown[], number[]] = [[], []];
   const hidden = new Map<string, boolean>();
   let isLost = false;
+  // The steps of a refused turn never begin.
+  let begun = 0;
   for (const [at, each] of program.entries()) {
     const queue = ('name' in each && queues.get(each.name)) || [];
     if (each.op === 'send') queue.push(at);
@@ -80,12 +85,15 @@ function model(program: readonly Statement[], early: readonly string[]) {
       hidden.set(each.name, each.op === 'race' && !BARE.includes(each.entrant));
     if ((each.op === 'race' || each.op === 'again' || each.op === 'peek') && raced.has(each.name)) {
       const isOpen = raced.get(each.name) === undefined;
+      if (each.op === 'peek') begun = actions.length;
       if (isOpen && hidden.get(each.name) && each.race !== 'declared')
-        return { actions, end: 'use run.race' };
+        return { actions: actions.slice(0, begun), end: 'use run.race' };
+      if (isOpen) begun = actions.length;
       raced.set(each.name, raced.get(each.name) ?? queue.shift());
       seen.push(raced.get(each.name) ?? 'timer');
     }
     if (each.op === 'send' || each.op === 'step' || each.op === 'fetch') actions.push(at);
+    if (AWAITING.includes(each.op === 'step' ? each.use : each.op)) begun = actions.length;
     if (each.op === 'step') isLost ||= each.fails && !USES[each.use][0];
     if (each.op === 'fetch' && each.read === 'status') return { actions, end: 'was not stored' };
     if (each.op === 'fetch' && each.read === 'id') seen.push(at);
