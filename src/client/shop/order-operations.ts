@@ -1,5 +1,5 @@
 import type { ShopMeta } from '../../core/machine/features/shop/meta.ts';
-import { withRefunded } from '../../core/machine/features/shop/money.ts';
+import { withDerivedState } from '../../core/machine/features/shop/money.ts';
 import { SHOP } from '../../core/machine/features/shop/shop-fields.ts';
 import type {
   CheckoutDetails,
@@ -137,15 +137,23 @@ export class OrderOperations {
 
   confirm(
     orderId: number,
-    options: OrderOperationOptions & { readonly force?: boolean } = {},
+    options: OrderOperationOptions & { readonly force?: boolean; readonly meta?: ShopMeta } = {},
   ): Operation<Order> {
     options = readOptions(arguments, {
       call: 'op.confirm()',
       at: 1,
-      known: { ...OPTIONS, force: 'boolean' },
+      known: { ...OPTIONS, force: 'boolean', meta: true },
     });
-    const { force } = options;
-    return toOperation({ kind: 'confirm-order', orderId, ...(force === true && { force }) }, options);
+    const { force, meta: mergedMeta } = options;
+    return toOperation(
+      {
+        kind: 'confirm-order',
+        orderId,
+        ...(force === true && { force }),
+        ...withoutUndefined({ mergedMeta }),
+      },
+      options,
+    );
   }
 
   confirmReceipt(orderId: number, options: OrderOperationOptions = {}): Operation<Order> {
@@ -166,6 +174,6 @@ export class OrderOperations {
 function toOperation(command: OrderCommand, options: OrderOperationOptions): Operation<Order> {
   return {
     request: { kind: 'command', machine: SHOP, body: toShopCommand(command, options) },
-    shape: (result) => withRefunded(expectKind(result as ShopResult, 'order').order),
+    shape: (result) => withDerivedState(expectKind(result as ShopResult, 'order').order),
   };
 }

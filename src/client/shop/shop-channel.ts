@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { withRefunded } from '../../core/machine/features/shop/money.ts';
+import { withDerivedState } from '../../core/machine/features/shop/money.ts';
 import { meta as metaField } from '../../core/machine/features/shop/shop-fields.ts';
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type {
@@ -83,6 +83,7 @@ export function toShopCommand(
 ): ShopCommand {
   const { idempotencyKey, caller, ifRevisions, actor } = options;
   if ('meta' in command && command.meta !== undefined) checkMeta(command.meta);
+  if ('mergedMeta' in command) checkMeta(command.mergedMeta);
   // The cast is safe, since the store fills in defaults for the omitted fields.
   return {
     ...copyRequest(command),
@@ -105,12 +106,12 @@ function checkMeta(meta: unknown): void {
 export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(original: Result): Result {
   const result: ShopResult | ShopQueryResult = original;
   if (result.kind === 'order' && result.order !== undefined)
-    return { ...original, order: withRefunded(result.order) };
-  if (result.kind === 'orders') return { ...original, orders: result.orders.map(withRefunded) };
+    return { ...original, order: withDerivedState(result.order) };
+  if (result.kind === 'orders') return { ...original, orders: result.orders.map(withDerivedState) };
   if (result.kind !== 'events') return original;
   const events = result.events.map((event) =>
     event.value !== undefined && 'orderId' in event.value
-      ? { ...event, value: withRefunded(event.value) }
+      ? { ...event, value: withDerivedState(event.value) }
       : event,
   );
   return { ...original, events };

@@ -34,6 +34,16 @@ export interface ShopEventPage<Event extends ShopEvent = ShopEvent> {
 
 export interface ShopEventsOptions extends ReadOptions, Pick<ShopChangesOptions, 'limit' | 'only'> {}
 
+export interface SubscribeOptions extends WriteOptions {
+  /**
+   * Whether each order that was in the event's state when the subscription began gets a job too, such as each `paid` order
+   * for `order-paid`. The cluster sends these jobs in the background, also across failovers, and `subscriptions` shows their
+   * `backfill`. That happens once for a subscription, however often you subscribe again. If the subscription began before
+   * protocol 24, which this option needs, an order that already had a job may get a second one.
+   */
+  readonly existing?: boolean;
+}
+
 /** The shop: users, products and orders. All of their changes are totally ordered. */
 export class ShopClient {
   readonly users: ShopUsers;
@@ -111,9 +121,14 @@ export class ShopClient {
   async subscribe(
     event: OrderEventKind,
     job: AnyJob,
-    options: WriteOptions = {},
+    options: SubscribeOptions = {},
   ): Promise<OrderSubscription> {
-    options = readOptions(arguments, { call: 'subscribe()', at: 2, known: WRITE_OPTIONS });
+    options = readOptions(arguments, {
+      call: 'subscribe()',
+      at: 2,
+      known: { ...WRITE_OPTIONS, existing: 'boolean' },
+    });
+    const { existing, ...rest } = options;
     if (!ORDER_EVENT_KINDS.includes(event))
       throw badRequest(
         `the event of subscribe() must be one of ${ORDER_EVENT_KINDS.join(', ')}`,
@@ -127,8 +142,9 @@ export class ShopClient {
       queue: toBinary(name),
       attempts,
       ...withoutUndefined({ history }),
+      ...(existing === true && { existing }),
     } as const;
-    const reply = await this.#shop.command('subscribed', command, options);
+    const reply = await this.#shop.command('subscribed', command, rest);
     // A refusal is thrown, since a caller who overlooked it would miss every order.
     if (reply.kind === 'refused')
       throw badRequest(

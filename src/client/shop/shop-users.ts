@@ -98,7 +98,8 @@ export class ShopUsers {
   }
 
   /**
-   * Logs a user in. The session expires after 30 days without use. Returns undefined if the name or password is wrong.
+   * Logs a user in. Returns undefined if the name or password is wrong. The session expires 30 days after the login or the
+   * last `renewSession`. `session` does not renew it; the shop's REST API does.
    * A repeat with the same idempotency key returns a further token for the same session.
    *
    * @throws StoreError BAD_REQUEST, whose `cause` is the refusal `key-reused`, if the key was used for another request
@@ -128,7 +129,7 @@ export class ShopUsers {
     return reply.kind === 'refused' ? undefined : { token, session: reply.session, user: reply.user };
   }
 
-  /** Returns the session of a token, and its user. */
+  /** Returns the session of a token, and its user. It does not extend the session: `renewSession` does. */
   async session(
     token: string,
     options: ReadOptions = {},

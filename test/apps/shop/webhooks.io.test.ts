@@ -4,7 +4,10 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { movementsOf } from '../../../src/apps/shop/csv/format-orders.ts';
 import { heldMinor, unsettledAmounts } from '../../../src/core/machine/features/shop/money.ts';
+import type { Order } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { cases } from '../../support/cases.ts';
+import { until } from '../../support/until.ts';
+import { importFulfilment } from '../../system/manual/shipping-project.ts';
 import { providerHistories, type Report, TOTAL_MINOR, UNIT_MINOR } from './provider-histories.ts';
 import { type Reply, SERVICE_KEY, TestShop } from './shop-fixture.ts';
 
@@ -113,6 +116,57 @@ test("all amounts of an order end equal to the provider's balances", async () =>
     else if (balances.capturedMinor < TOTAL_MINOR) expect(order.state).toBe('created');
   });
   await fc.assert(property, { numRuns: cases(60) });
+});
+
+test("the guide's worker ships every paid order, unless it is fully refunded or has an unplaced report", async () => {
+  await using shop = await TestShop.start();
+  const { token } = await shop.user('ada');
+  await shop.product('mug', 1e6, UNIT_MINOR);
+  const body = { lines: [{ sku: 'mug', quantity: TOTAL_MINOR / UNIT_MINOR }] };
+  const [{ orders }, queue] = [shop.client.shop, shop.client.queue('ship')];
+  const booked: Order[] = [];
+  const book = async (order: Order) => String(booked.push(order));
+  await (
+    await importFulfilment()
+  )(shop.client, book, () => expect.unreachable());
+  const isHeldBack = (order: Order) => heldMinor(order) <= 0 || order.unplaced !== undefined;
+  const runWorker = async (id: number): Promise<Order> => {
+    await queue.resume();
+    await until('an empty queue', async () =>
+      Object.values(await queue.counts()).every((count) => count === 0),
+    );
+    await queue.pause();
+    const order = (await orders.get(id))!;
+    if (order.state === 'paid') expect(order).toSatisfy(isHeldBack);
+    expect(booked.filter(isHeldBack)).toEqual([]);
+    expect(booked.filter(({ orderId }) => orderId === id)).toHaveLength(Number(order.state === 'confirmed'));
+    return order;
+  };
+  // The worker is slow, so that refunds overtake it.
+  const reports = providerHistories(false).chain(({ reports: all }) =>
+    fc.tuple(
+      fc.oneof(fc.constant(all), fc.shuffledSubarray([...all], { minLength: all.length })),
+      fc.nat(all.length),
+    ),
+  );
+  const refund = { of: 'refund', reference: 'r', amountMinor: TOTAL_MINOR } as const;
+  const bounced: Report[] = [
+    { of: 'payment', reference: 'p', amountMinor: TOTAL_MINOR, state: 'captured' },
+    { ...refund, state: 'done', second: 1 },
+    { ...refund, state: 'failed', second: 2 },
+  ];
+  await queue.pause();
+  const property = fc.property(reports, async ([steps, workerFrom]) => {
+    const { id } = (await shop.request('POST /v1/orders?checkout=true', { token, body })).body;
+    for (const [at, step] of steps.entries()) {
+      expect((await post(shop, id, step)).status).toBe(200);
+      if (at >= workerFrom) await runWorker(id);
+    }
+    await runWorker(id);
+    await orders.writeOff(id);
+    expect((await runWorker(id)).unplaced).toBeUndefined();
+  });
+  await fc.assert(property, { numRuns: cases(30), examples: [[[bounced, 1]]] });
 });
 
 test('a failed refund needs its reference, and a refund without one can fail after it was done', async () => {

@@ -69,5 +69,17 @@ test('the command line subscribes, lists and unsubscribes, and confirms a refund
   expect((await shop(`order confirm ${orderId}`)).stderr).toContain(
     'is fully refunded; --force confirms it anyway',
   );
-  expect(await shop(`order confirm ${orderId} --force`)).toMatchObject({ status: 0 });
+  await client.shop.orders.setMeta(orderId, { gift: 'x'.repeat(4_000), tracking: '' });
+  const confirm = (tracking: string) =>
+    shop(`order confirm ${orderId} --force --meta {"tracking":"${tracking}"}`);
+  expect((await confirm('1'.repeat(100))).stderr).toContain('would exceed 4096 bytes');
+  expect(await shop(`order confirm ${orderId} --meta []`)).toMatchObject({ status: 2 });
+  expect(await confirm('RR123')).toMatchObject({ status: 0 });
+  expect((await client.shop.orders.get(orderId))?.meta).toEqual({
+    gift: 'x'.repeat(4_000),
+    tracking: 'RR123',
+  });
+  expect(await shop('subscribe order-confirmed mails --existing')).toMatchObject({ status: 0 });
+  expect((await shop('subscriptions')).stdout).toMatch(/mails .* done\n/);
+  expect(await client.queue('mails').counts()).toMatchObject({ ready: 1 });
 });

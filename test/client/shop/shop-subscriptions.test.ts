@@ -48,6 +48,22 @@ test('commands, transactions and timers each send one job, and those of an order
   expect(await store.queues()).toMatchObject([{ counts: { ready: 2, behind: 3 } }]);
 });
 
+test('`existing` sends the orders from before the subscription once, however often it is repeated', async () => {
+  await using store = memoryStore({ time: 'virtual' });
+  const { shop } = store;
+  const { place } = await openShop(store);
+  const [earlier, later] = [await place(), await place()];
+  await shop.orders.pay(earlier);
+  await shop.subscribe('order-paid', ship);
+  await shop.orders.pay(later);
+  expect(await shop.subscribe('order-paid', ship, { existing: true })).toMatchObject({ backfill: 'running' });
+  store.advance(1_000);
+  for (const existing of [false, true])
+    expect(await shop.subscribe('order-paid', ship, { existing })).toMatchObject({ backfill: 'done' });
+  store.advance(1_000);
+  expect(await waiting(store)).toEqual([later, earlier].map((orderId) => ({ kind: 'order-paid', orderId })));
+});
+
 test('a job wakes a worker that waits', async () => {
   await using store = memoryStore({ time: 'virtual' });
   const { place } = await openShop(store);

@@ -2,17 +2,20 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { startNode } from '../../cli/run-cli.ts';
 import { clientOf } from '../../client/fixture.ts';
 import { openShop } from '../../client/shop-fixture.ts';
 import { GuardedCluster, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { until } from '../../support/until.ts';
 import { codeBlocks, SERVICES_AND_ORDERS } from './pages.ts';
 import { shellIn } from './shell-in.ts';
-import { startCarrier, writeShippingProject } from './shipping-project.ts';
+import { importFulfilment, startCarrier, writeShippingProject } from './shipping-project.ts';
 
 test('the storefront sells and the worker ships, each with its least privileges', async () => {
   await using guarded = await GuardedCluster.start(1, {});
@@ -53,7 +56,7 @@ test('the storefront sells and the worker ships, each with its least privileges'
   expect(await post('/checkout')).toMatchObject({ orderId, state: 'created' });
   await orders.pay(orderId);
   await until('the confirmation', async () => (await orders.get(orderId))?.state === 'confirmed');
-  expect(keys).toEqual([`order-${orderId}`]);
+  expect(keys).toEqual([`order-${orderId}-1`]);
   expect(await post('/checkout', 'unknown')).toEqual({ reason: 'login-needed' });
   await root.kv.put('flags/checkout', 'off');
   await until('the flag', async () => (await post('/checkout')).reason === 'checkout-closed');
@@ -65,6 +68,47 @@ test("the guide's test of a crashed worker passes", async () => {
     cwd: writeShippingProject(),
   }).ended;
   expect({ status, stdout }).toEqual({ status: 0, stdout: expect.stringContaining('# pass 1') });
+});
+
+test('one parcel goes to the confirmed address, whatever happens while the carrier is called', async () => {
+  captureWarnings();
+  const startFulfilment = await importFulfilment();
+  const disturbance = fc.record({
+    city: fc.constantFrom(undefined, 'Berlin', 'Hamburg', 'Bonn'),
+    isRefundedInPart: fc.boolean(),
+    isResponseLost: fc.boolean(),
+  });
+  const property = fc.property(fc.array(disturbance, { maxLength: 6 }), async (given) => {
+    await using store = memoryStore({ time: 'virtual' });
+    const { orders } = store.shop;
+    const orderId = await (
+      await openShop(store)
+    ).place({ address: { city: 'Berlin' }, meta: { gift: true } });
+    await orders.pay(orderId);
+    const disturbances = [...given];
+    const cities = new Set(['Berlin']);
+    /** The city of each key's parcel; undefined once the key is void. */
+    const parcels = new Map<string, string | undefined>();
+    const disturb = async (): Promise<void> => {
+      const { city, isRefundedInPart, isResponseLost } = disturbances.shift() ?? {};
+      if (city !== undefined) await orders.changeAddress(orderId, { city }).then(() => cities.add(city));
+      if (isRefundedInPart) await orders.refund(orderId, { amountMinor: 1 });
+      if (isResponseLost) throw new Error('the response was lost');
+    };
+    await startFulfilment(
+      store,
+      ({ address }, key) => (parcels.getOrInsert(key, address?.['city']), disturb().then(() => key)),
+      (key) => (parcels.set(key, undefined), disturb()),
+    );
+    await store.runAllJobs();
+    const { state, address, meta } = (await orders.get(orderId))!;
+    expect([state, meta?.['gift']]).toEqual(['confirmed', true]);
+    expect([...parcels].filter(([, city]) => city !== undefined)).toEqual([
+      [meta?.['tracking'], address?.['city']],
+    ]);
+    if (cities.size === 1) expect(parcels.size).toBe(1);
+  });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 test("the README's sample has at most 15 lines, and ships an order through the registry", async () => {

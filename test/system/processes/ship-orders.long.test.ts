@@ -56,7 +56,7 @@ test('1,000 paid orders ship once each, while leaders and workers are killed', a
   );
 
   // The carrier books one parcel for each key, and the killed workers have made it see some keys again.
-  expect(new Set(bookings)).toEqual(new Set(orderIds.map((orderId) => `order-${orderId}`)));
+  expect(new Set(bookings)).toEqual(new Set(orderIds.map((orderId) => `order-${orderId}-1`)));
   expect(bookings.length).toBeGreaterThan(orderIds.length);
   const confirmed: number[] = [];
   for (let after = 0, more = true; more;) {

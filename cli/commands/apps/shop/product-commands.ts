@@ -8,6 +8,7 @@ import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts
 import { refuseIfUnused } from '../../../input/unused-input.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printDone, printJson } from '../../../output/output.ts';
+import { type MetaFlag, metaOption } from './meta-option.ts';
 import { findProduct, productIdOf, namingOption } from './named-records.ts';
 import { parsePrice, PRICE_HELP, toMinor } from './price.ts';
 import { addExportProductsCommand } from './product-export.ts';
@@ -27,7 +28,7 @@ export function addProductCommands(shop: Command): void {
   addExportProductsCommand(product);
 }
 
-interface AddFlags extends DataFlags {
+interface AddFlags extends DataFlags, MetaFlag {
   readonly price: string;
   readonly stock: number;
   readonly description?: string;
@@ -44,18 +45,22 @@ function addAddProductCommand(parent: Command): void {
     .option('--stock <units>', 'units in stock', parseWhole, 0)
     .option('--description <text>', 'description of the product')
     .option('--sku <number>', 'article number; unique, ignoring case')
-    .option('--inactive', 'do not sell it yet');
+    .option('--inactive', 'do not sell it yet')
+    .addOption(metaOption('new'));
   onCluster(command, async (cli, name: string, flags: AddFlags) => {
     const { client, call } = cli;
-    const { price, stock, description, sku, inactive } = flags;
+    const { price, stock, description, sku, inactive, meta } = flags;
     const priceMinor = await toMinor(cli, price);
-    const more = { ...withoutUndefined({ description, sku }), ...(inactive === true && { active: false }) };
+    const more = {
+      ...withoutUndefined({ description, sku, meta }),
+      ...(inactive === true && { active: false }),
+    };
     const reply = await client.shop.products.add({ name, priceMinor, stock, ...more }, call);
     await printProduct(accepted(reply).product, flags, cli);
   });
 }
 
-interface UpdateFlags extends DataFlags {
+interface UpdateFlags extends DataFlags, MetaFlag {
   readonly name?: string;
   readonly description?: string;
   readonly price?: string;
@@ -78,15 +83,16 @@ function addUpdateProductCommand(parent: Command): void {
     .option('--sku <number>', 'the new article number')
     .option('--active', 'sell the product')
     .option('--no-active', 'stop selling the product')
+    .addOption(metaOption('replace'))
     .option('--if-rev <revision>', 'only if the product was last changed at this revision', parseWhole);
   command.addOption(namingOption('product'));
   onCluster(command, async (cli, word: string, flags: UpdateFlags) => {
     const { client, call } = cli;
-    const { name, description, price, restock, sku, active, ifRev: ifRevision } = flags;
+    const { name, description, price, restock, sku, active, meta, ifRev: ifRevision } = flags;
     const change = {
       ...withoutUndefined({ name, description }),
       ...(price === undefined ? {} : { priceMinor: await toMinor(cli, price) }),
-      ...withoutUndefined({ restock, sku, active }),
+      ...withoutUndefined({ restock, sku, active, meta }),
     };
     if (Object.keys(change).length === 0) throw badUsage('name at least one change, such as --price');
     const productId = await productIdOf(cli, word, flags);

@@ -13,7 +13,8 @@ import { notFound } from '../../../output/failure.ts';
 import { note, printDone, printJson } from '../../../output/output.ts';
 import { printColumns } from '../../../output/print-columns.ts';
 
-type SubscribeFlags = DataFlags & Pick<OrderSubscription, 'attempts' | 'history'>;
+type SubscribeFlags = DataFlags &
+  Pick<OrderSubscription, 'attempts' | 'history'> & { readonly existing?: boolean };
 
 /** Adds `kvorum shop subscribe`, `unsubscribe` and `subscriptions`. */
 export function addSubscriptionCommands(shop: Command): void {
@@ -34,6 +35,10 @@ function addSubscribeCommand(parent: Command): void {
       wholeParser(1, SUBSCRIBED_ATTEMPTS_MAX),
       JOB_ATTEMPTS_DEFAULT,
     )
+    .option(
+      '--existing',
+      "also send a job for each order that is already in the event's state; happens only once",
+    )
     .addOption(
       new Option('--history <detail>', 'retain finished jobs in the history').choices(['summary', 'full']),
     );
@@ -44,8 +49,13 @@ function addSubscribeCommand(parent: Command): void {
         attempts: flags.attempts,
         ...withoutUndefined({ history: flags.history }),
       });
-      const subscription = await client.shop.subscribe(event, job, call);
-      printDone(flags, subscription, `the queue ${queue} gets a job for each ${event} from now on`);
+      const subscription = await client.shop.subscribe(event, job, {
+        ...call,
+        existing: flags.existing === true,
+      });
+      const earlier =
+        subscription.backfill === 'running' ? ', and for each order that is already in that state' : '';
+      printDone(flags, subscription, `the queue ${queue} gets a job for each ${event} from now on${earlier}`);
     },
   );
 }
@@ -79,7 +89,7 @@ function addListCommand(parent: Command): void {
         EVENT: ({ event }) => event,
         ATTEMPTS: ({ attempts }) => String(attempts),
       },
-      { HISTORY: ({ history }) => history },
+      { HISTORY: ({ history }) => history, BACKFILL: ({ backfill }) => backfill },
     );
   });
 }

@@ -11,6 +11,7 @@ import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword, readPassword } from '../
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, print, printDone, printJson } from '../../../output/output.ts';
+import { type MetaFlag, metaOption } from './meta-option.ts';
 import { findUser, userIdOf, namingOption } from './named-records.ts';
 import { accepted } from './refusal.ts';
 import { printUser, printUsers } from './rows.ts';
@@ -28,7 +29,7 @@ export function addShopUserCommands(shop: Command): void {
   addDeleteUserCommand(user);
 }
 
-interface AddFlags extends DataFlags {
+interface AddFlags extends DataFlags, MetaFlag {
   readonly displayName?: string;
   readonly passwordFile?: string;
 }
@@ -40,12 +41,19 @@ function addAddUserCommand(parent: Command): void {
   ])
     .alias('register')
     .option('--display-name <text>', 'a name in any script; the user name must be ASCII')
+    .addOption(metaOption('new'))
     .option(PASSWORD_FLAG, PASSWORD_HELP);
   onCluster(command, async ({ client, call }, name: string, email: string, flags: AddFlags) => {
     requireAsciiName(name);
     const password = await readNewPassword(flags.passwordFile, `password for ${name}: `);
-    const { displayName = '' } = flags;
-    const fields = { name, email, password, ...(displayName === '' ? {} : { displayName }) };
+    const { displayName = '', meta } = flags;
+    const fields = {
+      name,
+      email,
+      password,
+      ...(displayName === '' ? {} : { displayName }),
+      ...withoutUndefined({ meta }),
+    };
     const { user } = accepted(await client.shop.users.register(fields, call));
     printUser(user, flags);
   });
@@ -110,7 +118,7 @@ function addShowUserCommand(parent: Command): void {
   });
 }
 
-interface UpdateFlags extends DataFlags {
+interface UpdateFlags extends DataFlags, MetaFlag {
   readonly name?: string;
   readonly displayName?: string;
   readonly email?: string;
@@ -127,18 +135,19 @@ function addUpdateUserCommand(parent: Command): void {
     .option('--name <name>', 'the new name')
     .option('--display-name <text>', 'the new display name; an empty one removes it')
     .option('--email <email>', 'the new email address')
+    .addOption(metaOption('replace'))
     .option('--password', 'set a new password')
     .option(PASSWORD_FLAG, PASSWORD_HELP)
     .option('--if-rev <revision>', 'only if the user was last changed at this revision', parseWhole);
   command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: UpdateFlags) => {
-    const { name, displayName, email, ifRev: ifRevision } = flags;
+    const { name, displayName, email, meta, ifRev: ifRevision } = flags;
     requireAsciiName(name);
     const newPassword = flags.password === true || flags.passwordFile !== undefined;
-    if (name === undefined && displayName === undefined && email === undefined && !newPassword)
+    if ((name ?? displayName ?? email ?? meta) === undefined && !newPassword)
       throw badUsage('name at least one change, such as --email');
     const password = newPassword ? await readNewPassword(flags.passwordFile, 'new password: ') : undefined;
-    const change = withoutUndefined({ name, displayName, email, password, ifRevision });
+    const change = withoutUndefined({ name, displayName, email, password, meta, ifRevision });
     const userId = await userIdOf({ client, call }, word, flags);
     const { user } = accepted(await client.shop.users.update(userId, change, call));
     printUser(user, flags);

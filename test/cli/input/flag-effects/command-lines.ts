@@ -224,6 +224,7 @@ export const LINES: Readonly<Record<string, readonly string[]>> = {
 
 /** Values for flags, by the flag's name. */
 export const FLAG_VALUES: Readonly<Record<string, readonly string[]>> = {
+  '--meta': ['{"gift":true}'],
   '--schema': ['missing.mjs'],
   '--since': ['2099-01-01'],
   '--until': ['2001-01-01'],

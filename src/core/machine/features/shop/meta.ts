@@ -12,6 +12,11 @@ export function withMeta<Item extends { readonly meta?: ShopMeta }>(
   return Object.keys(given).length === 0 ? withoutMeta(item) : { ...item, meta: given };
 }
 
+/** Returns the size of a `meta` as JSON. */
+export function metaBytes(meta: ShopMeta): number {
+  return new TextEncoder().encode(JSON.stringify(meta)).length;
+}
+
 export function withoutMeta<Item extends { readonly meta?: ShopMeta }>(item: Item): Item {
   if (item.meta === undefined) return item;
   const { meta: _, ...rest } = item;

@@ -4,7 +4,13 @@ import { assert } from '../../../../lib/base/assert.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { SINCE } from '../../framework/since.ts';
-import { withBoundedWriteOff, withPaymentDeadline, withRefundDue, withRefunded } from './money.ts';
+import {
+  isReadyToShip,
+  withBoundedWriteOff,
+  withPaymentDeadline,
+  withRefundDue,
+  withRefunded,
+} from './money.ts';
 import { applyOrderChange, type OrderChange } from './order-change.ts';
 import { findLine, reserve } from './order-lines.ts';
 import { linesOf } from './order-records.ts';
@@ -27,15 +33,12 @@ export function applyMoneyChange(
   return applyOrderChange(records, kind, { before, after, stock }, at);
 }
 
-/** Whether a paid order is no longer fully refunded. `confirm` has refused it until now, so it needs a new job to ship. */
+/** Whether a paid order has become ready to ship. Its earlier job has skipped it, so it needs a new one. */
 function isPaidAgain({ before, after }: OrderChange, at: At): boolean {
-  return (
-    before !== undefined &&
-    after.state === 'paid' &&
-    withRefunded(before).refunded === 'fully' &&
-    withRefunded(after).refunded !== 'fully' &&
-    at.clusterVersion >= SINCE.refundedOrders
-  );
+  if (before === undefined || after.state !== 'paid' || at.clusterVersion < SINCE.refundedOrders)
+    return false;
+  if (at.clusterVersion >= SINCE.readyOrders) return !isReadyToShip(before) && isReadyToShip(after);
+  return withRefunded(before).refunded === 'fully' && withRefunded(after).refunded !== 'fully';
 }
 
 /** Returns an expired order as it was before its expiry, without a deadline. */

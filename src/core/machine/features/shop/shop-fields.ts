@@ -4,7 +4,7 @@ import { isPlain } from '../../../../lib/base/is-object.ts';
 import { withDefault, type Field, field, pageLimit, readFields } from '../../framework/field.ts';
 import { malformed, readText } from '../../framework/parse.ts';
 import type { PermissionCheck, RequestDeclarations } from '../../framework/requests.ts';
-import type { ShopMeta } from './meta.ts';
+import { metaBytes, type ShopMeta } from './meta.ts';
 import type { WantedLine } from './order-types.ts';
 import * as limits from './shop-limits.ts';
 
@@ -98,7 +98,7 @@ export const meta: Field<ShopMeta | undefined> = {
     const given = fields.any(name);
     if (!isPlain(given)) malformed(`${name} must be a JSON object; an empty one removes it`);
     const copy = copyJson(given, name, 1) as ShopMeta;
-    const bytes = new TextEncoder().encode(JSON.stringify(copy)).length;
+    const bytes = metaBytes(copy);
     if (bytes > limits.META_BYTES_MAX)
       malformed(`${name} holds ${bytes} bytes of at most ${limits.META_BYTES_MAX}`, 'VALUE_TOO_LARGE');
     return copy;

@@ -15,7 +15,7 @@ import { orderEvent } from './order-change.ts';
 import { linesOf, ordersById, putOrder, readOrder, removeOrder } from './order-records.ts';
 import { expireOrder, withoutPersonalData } from './orders.ts';
 import type { Order } from './shop-types.ts';
-import { sendOrderJobs } from './subscriptions.ts';
+import { continueSubscriptionBackfill, sendOrderJobs, SUBSCRIPTION_BACKFILL } from './subscriptions.ts';
 import { takeBatch } from './take-batch.ts';
 import { closeSession, removeResetToken } from './user-sessions.ts';
 import { orderCleanupDeadline } from './users.ts';
@@ -24,6 +24,8 @@ import { orderCleanupDeadline } from './users.ts';
 interface TaskResult {
   readonly events: readonly MachineEvent[];
   readonly records: number;
+  /** The order whose state it has changed, as it was. */
+  readonly before?: Order | undefined;
 }
 
 /** Runs the tasks that are due, for at most about `expireRecordsMax` records. A later command does the rest. */
@@ -37,7 +39,10 @@ export function expireShop(records: Records, queues: JobQueues, at: At): readonl
     if (due === undefined) break;
     const done = handle(records, due, at);
     events.push(...done.events);
-    const sent = sendOrderJobs(records, done.events, queues, at);
+    const sent =
+      due === SUBSCRIPTION_BACKFILL
+        ? continueSubscriptionBackfill(records, queues, at)
+        : sendOrderJobs(records, done, queues, at);
     jobs.push(...sent);
     left -= done.records + sent.length;
   }
@@ -72,8 +77,10 @@ function handle(records: Records, due: string, at: At): TaskResult {
     case 'o': {
       const order = readOrder(records, first);
       const events = expireOrder(records, first, at);
-      return { events, records: order === undefined ? 1 : 1 + linesOf(order).length };
+      return { events, before: order, records: order === undefined ? 1 : 1 + linesOf(order).length };
     }
+    case SUBSCRIPTION_BACKFILL:
+      return { events: [], records: 1 };
     case 's':
       return { events: closeSession(records, first, second), records: 1 };
     case 't':

@@ -17,7 +17,12 @@ import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.
 import { hideExpiredSession, queryShop } from './shop-query.ts';
 import { SHOP_COMMANDS, SHOP_REQUESTS } from './shop-requests.ts';
 import type { ShopCommand, ShopResult } from './shop-types.ts';
-import { applySubscriptionCommand, findQueuesOverBudget, sendOrderJobs } from './subscriptions.ts';
+import {
+  applySubscriptionCommand,
+  continueSubscriptionBackfill,
+  findQueuesOverBudget,
+  sendOrderJobs,
+} from './subscriptions.ts';
 import { getUser, readLastUserDeletion } from './user-records.ts';
 import { applyUserCommand } from './users.ts';
 
@@ -62,10 +67,14 @@ function applyShop(records: Records, command: ShopCommand, queues: JobQueues, at
   if (at.clusterVersion < SINCE.idempotencyKeys) return applyOne(records, command, at);
   const known = replayResult(records, command, at);
   if (known !== undefined) return known;
+  const before = 'orderId' in command ? readOrder(records, command.orderId) : undefined;
   const applied = checkRevisions(records, command) ?? applyOne(records, command, at);
   cacheResult(records, command, applied.result, at);
   appendToChangeLog(records, applied.events, at, 'reason' in command ? command.reason : undefined);
-  const jobs = sendOrderJobs(records, applied.events, queues, at);
+  const jobs =
+    command.kind === 'subscribe' && command.existing === true
+      ? continueSubscriptionBackfill(records, queues, at)
+      : sendOrderJobs(records, { events: applied.events, before }, queues, at);
   return jobs.length === 0 ? applied : { result: applied.result, events: [...applied.events, ...jobs] };
 }
 
@@ -91,7 +100,7 @@ function applyOne(records: Records, command: ShopCommand, at: At): Applied<ShopR
       return applySettingsCommand(records, command);
     case 'subscribe':
     case 'unsubscribe':
-      return applySubscriptionCommand(records, command);
+      return applySubscriptionCommand(records, command, at);
     default:
       return applyOrderCommand(records, command, at);
   }

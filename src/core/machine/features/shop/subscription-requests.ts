@@ -1,7 +1,7 @@
 import { field } from '../../framework/field.ts';
 import type { PermissionCheck } from '../../framework/requests.ts';
 import { JOB_QUEUES } from '../../store/auth/auth-requests.ts';
-import { type CommandDeclarations, SHOP } from './shop-fields.ts';
+import { type CommandDeclarations, optionalFlag, SHOP } from './shop-fields.ts';
 import * as limits from './shop-limits.ts';
 import type { OrderEventKind, SubscriptionCommand } from './subscription-types.ts';
 
@@ -27,6 +27,7 @@ export const SUBSCRIPTION_COMMANDS: CommandDeclarations<SubscriptionCommand> = {
       ...subscription,
       attempts: field.integer({ min: 1, max: limits.SUBSCRIBED_ATTEMPTS_MAX }),
       history: field.optional(field.oneOf('summary', 'full')),
+      existing: optionalFlag,
     },
     ...rules,
   },

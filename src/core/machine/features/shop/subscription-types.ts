@@ -18,10 +18,12 @@ export interface OrderSubscription {
   readonly attempts: number;
   /** What the history retains of each finished job. Absent for nothing. */
   readonly history?: 'summary' | 'full';
+  /** How far the jobs for the orders from before the subscription have been sent. Absent unless `existing` has asked for them. */
+  readonly backfill?: 'running' | 'done';
 }
 
 export type SubscriptionCommand =
   /** Adds a subscription, or replaces the one with the same event and queue. */
-  | ({ readonly kind: 'subscribe' } & OrderSubscription)
+  | ({ readonly kind: 'subscribe'; readonly existing?: boolean } & Omit<OrderSubscription, 'backfill'>)
   /** Removes a subscription. Its jobs stay in the queue. */
   | { readonly kind: 'unsubscribe'; readonly event: OrderEventKind; readonly queue: string };

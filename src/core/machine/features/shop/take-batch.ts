@@ -1,5 +1,5 @@
 /** Maximum number of items processed in one batch of a background task. */
-const BATCH_ITEMS_MAX = 64;
+export const BATCH_ITEMS_MAX = 64;
 
 /** Returns the first items, as many as one batch of a background task may process. */
 export function takeBatch<Item>(items: Iterable<Item>): readonly Item[] {

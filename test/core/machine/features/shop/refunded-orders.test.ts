@@ -50,3 +50,22 @@ test.for([
   shop.do({ ...report, orderId });
   expect(shop.eventsAfter(modRevision)).toEqual([`${event} order/${orderId}`]);
 });
+
+test.for([
+  { version: SINCE.readyOrders, events: ['order-updated', 'order-paid'] },
+  { version: SINCE.readyOrders - 1, events: ['order-paid', 'order-updated'] },
+])('at version $version, a failed full refund and its write-off emit $events', ({ version, events }) => {
+  const shop = new ShopStore(version);
+  const { orderId } = shop.order({
+    kind: 'create-order',
+    userId: shop.register('ada'),
+    productId: shop.add('mug', 1),
+    quantity: 1,
+  });
+  shop.do({ ...CAPTURE, orderId, reference: 'first' });
+  const refund = { kind: 'refund-order', orderId, reference: 're_1', amountMinor: 100 } as const;
+  const { modRevision = 0 } = shop.order(refund);
+  shop.do({ ...refund, failed: true });
+  shop.do({ kind: 'write-off', orderId });
+  expect(shop.eventsAfter(modRevision)).toEqual(events.map((event) => `${event} order/${orderId}`));
+});

@@ -1,0 +1,55 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { QUEUES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
+import { RESERVE_MS_MIN } from '../../../../../src/core/machine/features/shop/shop-limits.ts';
+import type { OrderJob } from '../../../../../src/core/machine/features/shop/shop-types.ts';
+import { lengthPrefixed } from '../../../../../src/core/machine/framework/length-prefixed.ts';
+import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
+import { prefixEnd } from '../../../../../src/core/records/records.ts';
+import { ShopStore } from './shop-store.ts';
+
+/** More than one log entry sends. */
+const ORDERS = 700;
+const SUBSCRIBE = {
+  kind: 'subscribe',
+  event: 'order-created',
+  queue: 'q',
+  attempts: 1,
+  existing: true,
+} as const;
+
+const change = fc.record({
+  kind: fc.constantFrom('pay-order', 'cancel-order', 'place', 'subscribe', 'restart'),
+  at: fc.nat({ max: ORDERS - 1 }).map((at) => ORDERS - 1 - at),
+});
+
+test('each order gets one job from the backfill or from its event, whatever changes meanwhile', () => {
+  const property = fc.property(fc.array(change, { maxLength: 4 }), fc.nat(ORDERS), (changes, expiring) => {
+    const shop = new ShopStore(SINCE.subscriptionBackfills);
+    const order = { userId: shop.register('ada'), lines: [{ productId: shop.add('mug', 1e6), quantity: 1 }] };
+    const place = (details = {}) => shop.order({ kind: 'place-order', ...order, ...details }).orderId;
+    const ids = Array.from({ length: ORDERS }, (_, at) =>
+      place(at === expiring ? { reserveMs: RESERVE_MS_MIN } : {}),
+    );
+    shop.do({ kind: 'cancel-order', orderId: place() });
+    shop.wait(RESERVE_MS_MIN - 1);
+    shop.do(SUBSCRIBE);
+    for (const { kind, at } of changes) {
+      shop.wait(1);
+      if (kind === 'place') ids.push(place());
+      else if (kind === 'subscribe') shop.do(SUBSCRIBE);
+      else if (kind === 'restart') shop.restart();
+      else shop.do({ kind, orderId: ids[at]! });
+    }
+    shop.pass(1);
+    expect(shop.do(SUBSCRIBE)).toMatchObject({ subscription: { backfill: 'done' } });
+    shop.pass(1);
+    const bodies = `b${lengthPrefixed('q')}`;
+    const sent = Array.from(
+      shop.tree.space(QUEUES).range<Uint8Array>(bodies, prefixEnd(bodies)),
+      ([, body]) => (JSON.parse(Buffer.from(body).toString()) as OrderJob).orderId,
+    );
+    expect(sent.sort((one, other) => one - other)).toEqual(ids);
+  });
+  fc.assert(property, { numRuns: 5, examples: [[[{ kind: 'pay-order', at: ORDERS - 1 }], 0]] });
+});
