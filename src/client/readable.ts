@@ -55,8 +55,8 @@ export async function readableQueues(client: Client, read: ReadOptions): Promise
   return sortedBy((await Promise.all(lists)).flat(), ({ queue }) => queue);
 }
 
-/** Without any permission it returns all names, so that the nodes' refusal says what to grant. */
-async function readableNames(client: Client, machine: string): Promise<readonly Names[]> {
+/** Returns the names that the user may read. Without any permission it returns all, so that the nodes' refusal says what to grant. */
+export async function readableNames(client: Client, machine: string): Promise<readonly Names[]> {
   const permissions = withInspection(await permissionsOf(client)).filter(({ may }) => may !== 'write');
   if (permissions.some((each) => each.machine === '*')) return ALL;
   const names = permissions

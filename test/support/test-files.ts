@@ -135,6 +135,7 @@ export const DAILY: readonly string[] = [
   'test/system/peers/dashboard/data-user.test.ts',
   'test/system/peers/dashboard/key-history.test.ts',
   'test/system/peers/dashboard/main-path.test.ts',
+  'test/system/peers/dashboard/operations.test.ts',
   'test/system/peers/dashboard/picture.test.ts',
   'test/system/peers/dashboard/play.test.ts',
   'test/system/peers/dashboard/tasks.test.ts',

@@ -57,6 +57,8 @@ export interface Summary {
   readonly text: string;
   /** What the viewer has no permission to see. The text says nothing about these. */
   readonly denied?: readonly ('nodes' | 'services')[];
+  /** The dashboard's own endpoints, for the commands that it shows to a viewer who may not see the nodes. */
+  readonly endpoints?: readonly string[];
   /** Set while no node responds, so that nothing else on the page is known to be current. */
   readonly isUnreachable?: true;
   /** Id of the cluster; absent while no node responds. */

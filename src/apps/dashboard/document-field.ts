@@ -2,6 +2,7 @@ import { checkShape, type ShapeIssue } from '../../client/collection/shape/check
 import { fieldShape } from '../../client/collection/shape/shape-variants.ts';
 import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { parseJsonOr } from '../../lib/base/parse-json.ts';
+import { parseDate } from '../../lib/text/timestamp.ts';
 
 /** How the page shows and edits a value. `json` is typed JSON, which can express every value. */
 export const FIELD_TYPES = ['text', 'number', 'boolean', 'date', 'bigint', 'json'] as const;
@@ -26,8 +27,19 @@ export function fieldJson({ type, text }: FieldValue): string {
   return type === 'date' || type === 'bigint' ? JSON.stringify({ [`$${type}`]: text.trim() }) : text;
 }
 
+/** Says what a text must be to have its type; undefined if it has. */
+export function findSyntaxError({ type, text }: FieldValue): string | undefined {
+  if (type === 'text') return undefined;
+  if (type === 'date')
+    return parseDate(text.trim()) === undefined ? 'a date such as 2030-01-31T12:00:00Z' : undefined;
+  if (type === 'bigint') return /^\s*-?\d+\s*$/.test(text) ? undefined : 'a whole number';
+  const value = parseJsonOr<unknown>(text, undefined);
+  if (type === 'json') return value === undefined ? 'valid JSON' : undefined;
+  return typeof value === type ? undefined : { number: 'a number', boolean: 'true or false' }[type];
+}
+
 /**
- * Checks the edit of one field against the collection's shape. Text that is not valid JSON has no issue, since it cannot be saved.
+ * Checks the edit of one field against its type, and against the collection's shape.
  *
  * @param edited - undefined if the field is removed
  */
@@ -37,10 +49,11 @@ export function checkField(
   edited: FieldValue | undefined,
   stored: FieldValue | undefined,
 ): readonly ShapeIssue[] {
+  const expected = edited && findSyntaxError(edited);
+  if (expected !== undefined)
+    return [{ isError: true, path: name, message: `${name} must be ${expected}, or have another type` }];
   const [json, before] = [edited, stored].map(
     (each) => each && parseJsonOr<unknown>(fieldJson(each), undefined),
   );
-  return edited !== undefined && json === undefined
-    ? []
-    : checkShape(fieldShape(shape, name), json, before, name);
+  return checkShape(fieldShape(shape, name), json, before, name);
 }

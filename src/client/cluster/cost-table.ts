@@ -11,7 +11,8 @@ export interface CostColumn {
   readonly textOf: (row: CostRow) => string;
 }
 
-const SOURCES: Readonly<Record<Exclude<CostSource, 'client'>, string>> = {
+/** The labels of the rows that belong to no named client. */
+export const COST_SOURCES: Readonly<Record<Exclude<CostSource, 'client'>, string>> = {
   hidden: '(other users)',
   replication: '(replicated writes)',
   maintenance: '(maintenance)',
@@ -61,5 +62,5 @@ export function shareText(share: number): string {
 }
 
 function nameOr({ source }: CostRow, name = ''): string {
-  return source === 'client' ? name : SOURCES[source];
+  return source === 'client' ? name : COST_SOURCES[source];
 }

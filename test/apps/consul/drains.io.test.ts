@@ -10,6 +10,7 @@ import { startService } from '../../service/fixture.ts';
 import { cases } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
+import { send, serve } from '../dashboard/dashboard-fixture.ts';
 import { checkAgentModel, DB, REGISTER, REJECTED } from './agent-model.ts';
 import { ConsulFixture } from './consul-fixture.ts';
 
@@ -69,6 +70,21 @@ test('reporting `passing` ends the current drain, and heartbeats keep a later on
   // Only a heartbeat of the registration ends this status.
   await registry.heartbeat('api', own.id, { status: 'critical' });
   await expect.poll(() => statusOf('api')).toBe('draining');
+});
+
+test("a drain in the dashboard takes an agent's service out of rotation, and an undo returns it", async () => {
+  const { fixture, statusOf } = await setUp();
+  const agent = await fixture.agent();
+  await agent.put(REGISTER, DB);
+  await until('the registration', async () => (await statusOf('db')) === 'passing');
+  const { url } = await serve(fixture.cluster);
+  const { id } = (await fixture.client.registry.lookup('db'))[0]!;
+  for (const undo of [false, true]) {
+    expect((await send(url, { kind: 'drain', service: 'db', id, undo }))[1]).toContain(
+      'the agent of the host',
+    );
+    await agent.until('/v1/health/service/db?passing', ({ body }) => body.length === Number(undo));
+  }
 });
 
 test('a drain that is stored as a maintenance mode is read as a drain, and an undo prints the resulting status', async () => {

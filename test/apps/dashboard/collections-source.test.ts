@@ -129,7 +129,16 @@ test('a document shows its changes since the last compaction, newest first', asy
     problem: '',
     changes: [
       { text: 'deleted or expired' },
-      { text: 'changed', lines: ['- email: "a"', '+ email: "b"'] },
+      {
+        text: 'changed',
+        diff: {
+          added: 1,
+          removed: 1,
+          rows: expect.arrayContaining([
+            { kind: 'added', after: expect.any(Number), parts: ['email: "b"\n'] },
+          ]),
+        },
+      },
       { text: 'changed from a value that is no longer retained' },
     ],
   });

@@ -199,7 +199,7 @@ async function changeRun(action: RunAction, { client }: ActionContext): Promise<
     case 'retry-run':
       return (await client.queue(queue).returnFailed(id)) === 0
         ? refused('The run is no longer a dead letter.')
-        : done('The run will be retried. Its completed steps do not run again.');
+        : done('The run will be retried.');
     case 'retry-from':
       return (await client
         .workflow(defineWorkflow(queue))
@@ -220,7 +220,7 @@ async function changeRun(action: RunAction, { client }: ActionContext): Promise<
         force: action.force || undefined,
       });
       return (await client.workflow(defineWorkflow(queue)).cancel(id, options))
-        ? done('The run is cancelled. A worker undoes the steps that it has completed.')
+        ? done('The run is cancelled.')
         : refused('The run has ended, is already undoing its steps, or has begun its pivot step.');
     }
   }

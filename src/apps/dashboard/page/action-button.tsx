@@ -12,6 +12,8 @@ export const Endpoints: Context<readonly string[]> = createContext<readonly stri
 
 export interface ActionButtonProps {
   readonly label: string;
+  /** Label of the dialog's button, if it differs. */
+  readonly verb?: string;
   /** Confirmation prompt that says what will happen. */
   readonly question: string;
   /** Builds the action. `reason` is empty unless the viewer is asked for one. */
@@ -56,6 +58,7 @@ interface ConfirmDialogProps extends ActionButtonProps {
 
 function ConfirmDialog({
   label,
+  verb = label,
   question,
   buildAction,
   asksReason = false,
@@ -113,7 +116,7 @@ function ConfirmDialog({
       <div class="controls">
         {result?.isDone !== true && (
           <button type="button" class="main" disabled={isPending} onClick={() => void run()}>
-            {label}
+            {verb}
           </button>
         )}
         {!isPending && (

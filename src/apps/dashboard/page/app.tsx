@@ -1,14 +1,15 @@
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { Brand } from '../../shared/page/brand.tsx';
 import { Endpoints } from './action-button.tsx';
 import { IsKnown } from './data-table.tsx';
 import { HealthMark } from './health-mark.tsx';
 import type { PageState } from './live-state.ts';
 import { filterIn } from './page-filter.ts';
-import { urlWith, type PageLocation, serverQueryOf } from './page-location.ts';
+import { draftSubjectOf, urlWith, type PageLocation, serverQueryOf } from './page-location.ts';
 import { SearchControls } from './search-controls.tsx';
 import { timeText } from './time-text.ts';
+import { Drafts } from './use-draft.ts';
 import type { View } from './views/view.ts';
 import { VIEW_GROUPS, viewNamed } from './views/views.ts';
 
@@ -42,6 +43,7 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
+  const drafts = useMemo(() => new Map(), [draftSubjectOf(location)]);
   const { problem, isDenied } = page.parts;
   // The SQL page has no data source, and shows only the results of its own requests.
   const isKnown = view.name === 'sql' || (problem === '' && page.summary?.isUnreachable !== true);
@@ -80,12 +82,14 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
         )}
         <Endpoints.Provider value={endpointsOf(page)}>
           <IsKnown.Provider value={isKnown}>
-            <view.Content
-              key={`${view.name} ${live.resets}`}
-              pageState={page}
-              location={location}
-              filter={filterIn(location)}
-            />
+            <Drafts.Provider value={drafts}>
+              <view.Content
+                key={`${view.name} ${live.resets}`}
+                pageState={page}
+                location={location}
+                filter={filterIn(location)}
+              />
+            </Drafts.Provider>
           </IsKnown.Provider>
         </Endpoints.Provider>
       </main>
@@ -94,7 +98,8 @@ export function App({ pageState: live, location, isConnected }: AppProps): JSX.E
 }
 
 /** Prefers the nodes that respond directly, since behind a published port, a member's address may lead to another cluster. */
-function endpointsOf({ nodes }: PageState): readonly string[] {
+function endpointsOf({ nodes, summary }: PageState): readonly string[] {
+  if (summary?.endpoints !== undefined) return summary.endpoints;
   const responding = nodes.filter(({ behind, relayedBy }) => behind !== undefined && relayedBy === undefined);
   return (responding.length > 0 ? responding : nodes).map(({ address }) => address);
 }

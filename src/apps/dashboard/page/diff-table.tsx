@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import type { DiffRow, NumberedDiff } from '../../../lib/diff/numbered-diff.ts';
+import { type DiffRow, type NumberedDiff, numberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import { plural } from '../../../lib/text/plural.ts';
 
 const SIGNS = { same: ' ', removed: '-', added: '+' } as const;
@@ -31,6 +31,17 @@ export function DiffTable({
       {omitted > 0 && <p class="dim">{omitted} more lines are omitted.</p>}
     </>
   );
+}
+
+/** As a component, it compares only while its dialog is open, and not at every keystroke. */
+export function TextDiff({
+  before,
+  after,
+}: {
+  readonly before: string;
+  readonly after: string;
+}): JSX.Element {
+  return <DiffTable diff={numberedDiff(before, after)} />;
 }
 
 function Line({

@@ -17,7 +17,7 @@ export interface PageState {
   readonly rates: readonly number[];
   /** Data of the current view that has arrived so far, by part name. */
   readonly parts: Readonly<Record<string, unknown>>;
-  /** How often the viewer has lost data. Each time, paused views, forms and results are discarded too. */
+  /** How often the viewer has lost data. Each time, paused views and results are discarded too. */
   readonly resets: number;
 }
 

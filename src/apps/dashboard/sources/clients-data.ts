@@ -7,6 +7,8 @@ export interface ClientsData {
   readonly by: CostGrouping;
   /** The rows of all nodes, the costliest client first. */
   readonly costs: readonly (CostRow & { readonly nodeId: number })[];
+  /** The leader's ID; 0 if none is known. */
+  readonly leaderId: number;
   /** Number of rows, including the smaller ones that the nodes omit. */
   readonly total: number;
   /** The nodes that did not report, each with the reason. */

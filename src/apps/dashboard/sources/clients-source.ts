@@ -1,4 +1,5 @@
 import { compareCosts } from '../../../client/cluster/cost-table.ts';
+import { evaluateCluster } from '../../../client/cluster/evaluate-cluster.ts';
 import { readCosts } from '../../../client/cluster/read-from-nodes.ts';
 import { COST_GROUPINGS, DEFAULT_COST_QUERY, PREFIX_DEPTH_MAX } from '../../../lib/metrics/node-costs.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
@@ -16,15 +17,12 @@ export const followClients: ViewSource = polled(
     const seconds = CLIENT_PERIODS.find((each) => each === Number(query.get('last'))) ?? CLIENT_PERIODS[0];
     const depth = Math.min(PREFIX_DEPTH_MAX, Math.max(1, Math.floor(Number(query.get('depth'))) || 1));
     const call = { signal, timeoutMs: DASHBOARD_LIMITS.responseTimeoutMs };
-    const nodes = await readCosts(
-      client,
-      await client.statusAll(call),
-      { by, windowMs: 1_000 * seconds, depth },
-      call,
-    );
+    const reports = await client.statusAll(call);
+    const nodes = await readCosts(client, reports, { by, windowMs: 1_000 * seconds, depth }, call);
     const reported = nodes.filter((node) => 'body' in node).sort((one, other) => one.nodeId - other.nodeId);
     return {
       by,
+      leaderId: evaluateCluster({ reports, members: undefined }).leader?.id ?? 0,
       costs: reported
         .flatMap(({ nodeId, body }) => body.rows.map((row) => ({ ...row, nodeId })))
         .sort(compareCosts),

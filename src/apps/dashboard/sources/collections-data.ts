@@ -1,4 +1,5 @@
 import type { DocumentKey, Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import type { NumberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import type { Health } from '../dashboard-update.ts';
 import type { DocumentField, FieldValue } from '../document-field.ts';
 
@@ -61,9 +62,8 @@ export interface DocumentRevision {
   readonly revision: number;
   /** What happened, such as `created`. */
   readonly text: string;
-  /** The changed fields as a diff, and the number of its lines that are omitted. */
-  readonly lines: readonly string[];
-  readonly more: number;
+  /** Each line of the diff is a field. */
+  readonly diff: NumberedDiff;
 }
 
 export interface ShownDocument {

@@ -1,13 +1,10 @@
 import type { SettingsRevision } from '../../../core/machine/features/gateway/gateway-requests.ts';
+import type { NumberedDiff } from '../../../lib/diff/numbered-diff.ts';
 
 /** Diff between two revisions. */
-export interface SettingsDiff {
+export interface SettingsDiff extends NumberedDiff {
   readonly from: number;
   readonly to: number;
-  /** Lines of the diff, each starting with `+`, `-` or a space. `…` stands for omitted unchanged lines. */
-  readonly lines: readonly string[];
-  /** Number of lines cut from the end of `lines` because the diff is too long. */
-  readonly more: number;
 }
 
 export interface ConfigurationData {

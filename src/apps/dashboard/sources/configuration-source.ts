@@ -1,10 +1,10 @@
+import { markChangedWords } from '../../../lib/diff/mark-changed-words.ts';
+import { numberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import { DEFAULT_DOCUMENT } from '../../shared/default-document.ts';
 import type { ConfigurationData, SettingsDiff } from './configuration-data.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;
-const LINES_MAX = 2_000;
-/** The empty document that precedes the first revision. */
 
 /**
  * Polls the revisions of the gateway configuration. The `revision` parameter selects the revision to diff.
@@ -34,6 +34,9 @@ async function diffOf(
   const read = async (revision: number): Promise<string> =>
     (revision === 0 ? undefined : await client.gateway.read({ ...call, revision }))?.document ??
     DEFAULT_DOCUMENT;
-  const lines = guide.diff(await read(from), await read(to));
-  return { from, to, lines: lines.slice(0, LINES_MAX), more: Math.max(0, lines.length - LINES_MAX) };
+  return {
+    from,
+    to,
+    ...markChangedWords(numberedDiff(guide.text(await read(from)), guide.text(await read(to)))),
+  };
 }

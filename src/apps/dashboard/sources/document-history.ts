@@ -3,6 +3,7 @@ import type { PlainObject } from '../../../client/collection/plain-objects.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
+import { numberedDiff } from '../../../lib/diff/numbered-diff.ts';
 import { truncateNote } from '../view/truncate-note.ts';
 import type { DocumentRevision } from './collections-data.ts';
 import type { OpenCollection } from './documents-page.ts';
@@ -45,25 +46,26 @@ export class DocumentHistory {
 
   #add({ kind, revision, document }: LiveChange<PlainObject>): void {
     if (kind === 'ready') return;
-    const before = linesOf(this.#document);
-    const after = linesOf(document);
-    const lines = [
-      ...[...before].filter((line) => !after.has(line)).map((line) => `- ${truncateNote(line)}`),
-      ...[...after].filter((line) => !before.has(line)).map((line) => `+ ${truncateNote(line)}`),
-    ];
+    const { rows, omitted, ...counts } = numberedDiff(textOf(this.#document), textOf(document));
+    const shown = rows
+      .slice(0, LINES_MAX)
+      .map((row) =>
+        row === 'gap' ? row : { ...row, parts: row.parts.map((line) => `${truncateNote(line)}\n`) },
+      );
     const changed =
       this.#document === undefined ? 'changed from a value that is no longer retained' : 'changed';
     const change = {
       revision,
       text: { enter: 'created', change: changed, leave: 'deleted or expired' }[kind],
-      lines: lines.slice(0, LINES_MAX),
-      more: Math.max(0, lines.length - LINES_MAX),
+      diff: { ...counts, rows: shown, omitted: omitted + rows.length - shown.length },
     };
     this.#document = document;
     this.changes = [change, ...this.changes].slice(0, CHANGES_MAX);
   }
 }
 
-function linesOf(document: PlainObject = {}): ReadonlySet<string> {
-  return new Set(Object.entries(document).map(([name, value]) => `${name}: ${toTypedJson(value)}`));
+function textOf(document: PlainObject = {}): string {
+  return Object.entries(document)
+    .map(([name, value]) => `${name}: ${toTypedJson(value)}\n`)
+    .join('');
 }

@@ -26,6 +26,6 @@ export interface GatewayGuide {
     address: string,
     defaultsMs?: ResponseTimeouts,
   ) => RouteExplanation;
-  /** Returns the changed lines, prefixed with `+` or `-`, with some lines of context. */
-  readonly diff: (before: string, after: string) => readonly string[];
+  /** Returns the configuration as the text that people compare. */
+  readonly text: (document: string) => string;
 }

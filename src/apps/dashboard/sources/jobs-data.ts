@@ -2,6 +2,7 @@ import type { JobFailureNote, MessageState } from '../../../core/machine/feature
 import type { RunOutcome } from '../../../core/machine/features/queue/run-types.ts';
 import type { JobStep } from '../../../core/machine/features/queue/step-types.ts';
 import type { WorkflowDetails } from '../../../core/machine/features/queue/workflow/workflow-types.ts';
+import type { OrderSubscription } from '../../../core/machine/features/shop/subscription-types.ts';
 import type { Health } from '../dashboard-update.ts';
 
 export type RunState = MessageState | RunOutcome;
@@ -103,6 +104,8 @@ export interface ShownRun extends RunRow {
   readonly endedMs: number | undefined;
   readonly result: string;
   readonly failure: JobFailureNote | undefined;
+  /** Why the run was cancelled or has given up; empty if it has not, or if no reason is retained. */
+  readonly stopReason: string;
   /** Names of the steps whose effects remain. */
   readonly notUndone: readonly string[];
   /** What only a run of `defineWorkflow` has. */
@@ -119,6 +122,8 @@ export interface JobsData {
   /** The selected queue alone, or else the first ones, with those that need attention first. */
   readonly queues: readonly QueueRow[];
   readonly total: number;
+  /** The shop's subscriptions, if the viewer may read them. */
+  readonly subscriptions: readonly OrderSubscription[];
   readonly page: RunsPage | false;
   /** The run in the `run` parameter, if it exists. */
   readonly run: ShownRun | false;

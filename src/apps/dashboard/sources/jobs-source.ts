@@ -1,10 +1,14 @@
+import type { Client } from '../../../client/client.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { runTimes } from '../../../client/jobs/run-times.ts';
+import type { ReadOptions } from '../../../client/options.ts';
 import { readableQueues } from '../../../client/readable.ts';
+import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { coarseDuration } from '../view/coarse-duration.ts';
 import { problemsFirst } from '../view/problems-first.ts';
 import { type ScannedQueue, withFailingJobs } from './failing-jobs.ts';
 import type { JobsData, QueueRow } from './jobs-data.ts';
-import { findRun, listRuns, runRow, shownRun } from './runs.ts';
+import { findRun, listRuns, readStopReason, runRow, shownRun } from './runs.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 2_000;
@@ -22,11 +26,19 @@ export const followJobs: ViewSource = polled(
     const find = query.get('find');
     const id = query.get('run');
     const selected = name === '' ? undefined : await client.queue(name).summary(read);
-    const listed = selected === undefined ? await readableQueues(client, read) : [selected];
+    const subscriptions = (await ifAllowed(client.shop.subscriptions(read))) ?? [];
+    const listed = selected === undefined ? await listQueues(client, subscriptions, read) : [selected];
     const rows = queueRows(withFailingJobs(client, listed));
     const queues = rows.slice(0, QUEUES_MAX);
     const unselected = { page: false, run: false, found: false } as const;
-    const data = { queue: name, query: query.toString(), queues, total: rows.length, ...unselected };
+    const data = {
+      queue: name,
+      query: query.toString(),
+      queues,
+      total: rows.length,
+      subscriptions,
+      ...unselected,
+    };
     if (find) {
       const found = queues.map(async (queue) => {
         const run = await findRun(client.queue(queue.name), find, read);
@@ -37,9 +49,30 @@ export const followJobs: ViewSource = polled(
     if (selected === undefined) return data;
     if (!id) return { ...data, page: await listRuns(client.queue(name), selected, query, read) };
     const run = await findRun(client.queue(name), id, read);
-    return { ...data, run: run !== undefined && shownRun(name, run) };
+    return {
+      ...data,
+      run: run !== undefined && shownRun(name, run, await readStopReason(client, name, run, read)),
+    };
   },
 );
+
+/** Lists the queues that have jobs, and the subscribed ones even if they are empty. */
+async function listQueues(
+  client: Client,
+  subscriptions: JobsData['subscriptions'],
+  read: ReadOptions,
+): Promise<readonly QueueSummary[]> {
+  const listed = await readableQueues(client, read);
+  const namesOf = (list: readonly { readonly queue: string }[]): Set<string> =>
+    new Set(list.map(({ queue }) => queue));
+  const empty = Array.from(
+    namesOf(subscriptions).difference(namesOf(listed)),
+    async (name) => (await ifAllowed(client.queue(name).summary(read))) ?? [],
+  );
+  return [...listed, ...(await Promise.all(empty)).flat()].sort((one, other) =>
+    one.queue < other.queue ? -1 : 1,
+  );
+}
 
 /** Returns the rows of a list of queues, with those that need attention first. */
 export function queueRows(summaries: readonly ScannedQueue[]): readonly QueueRow[] {

@@ -87,8 +87,10 @@ export interface KeysData {
   readonly keys: readonly KeyRow[];
   /** Whether there are more keys than are listed. */
   readonly more: boolean;
-  /** Whether the viewer may read the selected key, but not list the prefix. */
+  /** Whether the viewer may read some keys, but not list the prefix. */
   readonly isListDenied: boolean;
+  /** The keys and prefixes that such a viewer may read. */
+  readonly readable: readonly KeyRow[];
   /** Encoded name of the selected key; empty if none is selected. */
   readonly key: string;
   /** The selected key, or false if none is selected or it does not exist (JSON cannot carry `undefined`). */

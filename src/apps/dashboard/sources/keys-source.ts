@@ -4,6 +4,7 @@ import type { Client } from '../../../client/client.ts';
 import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import { formatLeaseId } from '../../../client/lease/lease-id.ts';
+import { readableNames } from '../../../client/readable.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { HEX, nameOfText } from '../key-name.ts';
 import { DeletedNames } from './deleted-names.ts';
@@ -35,14 +36,17 @@ export const followKeys: ViewSource = (context) => {
     const entry = key.length === 0 ? undefined : await client.kv.get(key, call);
     const history = key.length > 0 && (await readHistory(entry));
     const search = searchLevel(client, prefix, query.get('q') ?? '', deletedNames, signal);
-    // A viewer may have permission for the key alone.
-    const level = await (key.length > 0 ? ifAllowed(search) : search);
+    const level = await ifAllowed(search);
+    const readable = level === undefined ? await readableKeys(client) : [];
+    // A viewer may have permission for the key alone, or for other prefixes. Otherwise the denial says what to grant.
+    if (key.length + readable.length === 0) await search;
     const { keys = [], more = false } = level ?? {};
     return {
       prefix: nameOfKey(prefix),
       keys: await previews.addTo(keys),
       more,
       isListDenied: level === undefined,
+      readable,
       key: query.get('key') ?? '',
       entry: entry !== undefined && { ...shownEntry(entry), ...(await ttlTracker.of(entry)) },
       history,
@@ -50,6 +54,14 @@ export const followKeys: ViewSource = (context) => {
     // The search reads one more page at most, so it needs no longer interval.
   })({ ...context, query: new URLSearchParams() });
 };
+
+/** Returns the keys and prefixes that the viewer's permissions name. */
+async function readableKeys(client: Client): Promise<KeysData['readable']> {
+  const names = await readableNames(client, 'kv');
+  return names.flatMap(({ name, isPrefix }) =>
+    name === '' ? [] : { name: nameOfText(name), isFolder: isPrefix },
+  );
+}
 
 /** Lists the first names of a level. If it has more, it adds those that begin with the searched text. */
 async function searchLevel(
@@ -127,7 +139,7 @@ class ValuePreviews {
   }
 
   async addTo(keys: readonly KeyRow[]): Promise<readonly KeyRow[]> {
-    const listed = new Set(keys.map(({ name }) => name));
+    const listed = new Set(keys.filter(({ isDeleted }) => !isDeleted).map(({ name }) => name));
     this.#cache = new Map([...this.#cache].filter(([name]) => listed.has(name)));
     const cachedRevisionOf = ({ name }: KeyRow): number => this.#cache.get(name)?.modRevision ?? 0;
     // The oldest come first, so that keys which change constantly do not starve the others.

@@ -1,4 +1,5 @@
 import type { Order, OrderState } from '../../../core/machine/features/shop/order-types.ts';
+import type { OrderSubscription } from '../../../core/machine/features/shop/subscription-types.ts';
 import type { User } from '../../../core/machine/features/shop/user-types.ts';
 
 export interface OrderRow extends Pick<Order, 'refunded'> {
@@ -64,6 +65,8 @@ export interface ShopData extends FoundUsers {
   readonly user: User | false;
   /** The selected order; false if there is none. */
   readonly order: Order | 'archived' | false;
+  /** The queues that get jobs for orders. Empty unless an order is selected. */
+  readonly subscriptions: readonly OrderSubscription[];
   /** Currency of the shop (ISO 4217); empty if the viewer may not read it. */
   readonly currency: string;
   readonly counts: readonly StateCount[];

@@ -11,7 +11,8 @@ const LIVE_SCAN_MAX = 1_000;
 
 /** Parses the ID of a user or an order. */
 export function parseShopId(text: string | null): number | undefined {
-  return /^\s*[1-9]\d{0,14}\s*$/.test(text ?? '') ? Number(text) : undefined;
+  const [, digits] = /^\s*#?([1-9]\d{0,14})\s*$/.exec(text ?? '') ?? [];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** Creates a repeatable search for users by ID, or by a part of a name or an email address. Exact matches come first. */

@@ -28,6 +28,8 @@ export class ClusterView {
   /** Client with the viewer's permissions. */
   readonly client: Client;
   readonly #limits: DashboardLimits;
+  /** The configured endpoints, without those that the client discovers later. */
+  readonly #endpoints: readonly string[];
   readonly #targets: RouteTargets | undefined;
   readonly #stop = new AbortController();
   readonly #listeners = new Set<OnChange>();
@@ -54,6 +56,7 @@ export class ClusterView {
   constructor(client: Client, limits: DashboardLimits, guide?: GatewayGuide) {
     this.client = client;
     this.#limits = limits;
+    this.#endpoints = [...client.endpoints];
     this.#targets = guide && new RouteTargets(guide);
     void this.#pollNodes();
     void watchWithRetry(
@@ -181,6 +184,7 @@ export class ClusterView {
         probe: this.#probe,
       }),
       ...(denied.length > 0 && { denied }),
+      ...(denied.includes('nodes') && { endpoints: this.#endpoints }),
       ...(state.fault?.code === 'UNREACHABLE' && { isUnreachable: true as const }),
       ...(cluster !== undefined && { cluster }),
       commitIndex: lastCommit(state),

@@ -44,7 +44,9 @@ export class PageFeed {
     this.#limits = limits;
     this.#page = page;
     this.#hasSql = hasSql;
-    const viewName = query.get('view') ?? '';
+    const named = query.get('view') ?? '';
+    // The page shows the overview for an unknown name.
+    const viewName = VIEW_SOURCES.has(named) || named === 'sql' ? named : '';
     this.#listsServices = VIEWS_OF_SERVICES.has(viewName);
     this.#waiting = new Set(this.#listsServices ? view.services.names : []);
     this.#unsubscribe = view.onChange((services) => {

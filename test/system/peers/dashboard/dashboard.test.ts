@@ -132,7 +132,7 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
   ['?view=services', 'main', /Owners of shards.*<img.*<img.*12: 0-11/s],
   ['?view=routes&try=GET+/v1/orders/7', '.card', /orders\/\* matches/],
   ['?view=traffic', 'main', /Nodes \(3\)/],
-  ['?view=configuration&revision=2', 'pre', /\+.*3s/],
+  ['?view=configuration&revision=2', '.diff', /\d\s*\+.*3s/],
   ['?view=keys&in=config/&key=config/app', 'pre', /"on": true/],
   ['?view=keys', 'tbody', /hex:00ff.*hex:ff00/],
   ['?view=collections', 'tbody', /tickets.*31/s],

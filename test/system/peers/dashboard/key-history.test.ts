@@ -105,7 +105,7 @@ describe.each([1_280, 390])('at %i px', (width) => {
     await click('Restore');
     expect(await see('The key will be deleted', '//dialog')).toContain('- two');
     await checkPage();
-    await click('Restore', '//dialog');
+    await click('Delete', '//dialog');
     await see('The key was deleted', '//dialog');
     expect(await client.kv.get(key)).toBeUndefined();
   });

@@ -195,8 +195,8 @@ test('a user is found by e-mail and corrected within five interactions', async (
   expect(await client.collection(users).get(USER)).toEqual({ ...user(USER), zip: '80331' });
   await click('Close');
   expect(
-    await on('//*[@class="added"][contains(., "80331")][not(ancestor::dialog)]/..', 'element.innerText'),
-  ).toBe('- zip: "10115"\n+ zip: "80331"\n');
+    await on('//*[@class="added"][contains(., "80331")][not(ancestor::dialog)]/..', 'element.textContent'),
+  ).toContain('4- zip: "10115"4+ zip: "80331"');
   await checkPage();
 });
 
@@ -217,6 +217,9 @@ test('an edit does not overwrite a concurrent change, and a document can lose a 
     '//select[@aria-label="Type of age"]',
     "(element.value = 'number', element.dispatchEvent(new Event('change')))",
   );
+  await enter('Value of age', 'abc');
+  await see('age must be a number');
+  await on('//body[not(.//dialog)][not(.//button[.="Save"])]', 'true');
   await enter('Value of age', '42');
   await click('Save', '//dialog');
   await see('The document was saved.');

@@ -59,6 +59,22 @@ test("an erasure removes an old revision from a paused page, and from a document
   await expect.poll(text).toSatisfy((page: string) => page.includes('Recent') && !page.includes(SECRET));
 });
 
+test('an erasure keeps an unsaved edit, unless its value has been replaced, and then says so', async () => {
+  const { cluster, client } = await setUpNodes(1);
+  const { url } = await serve(cluster);
+  await client.kv.put('key', SECRET);
+  await visit(`${url}?view=keys&key=key`);
+  await press('Edit');
+  await browser.on('//textarea', '(element.select(), element.id = "first")');
+  await browser.send('Input.insertText', { text: 'mine' });
+  await client.past.erase();
+  expect(await browser.on('//textarea[not(@id)]', 'element.value')).toBe('mine');
+  await client.kv.put('key', 'replaced');
+  await client.past.erase();
+  await expect.poll(text).toContain('Your unsaved edit was discarded');
+  expect(await text()).not.toContain(SECRET);
+});
+
 test('a viewer who loses a permission or the last role sees why, and no values', async () => {
   await using guarded = await GuardedCluster.start(3, {});
   const root = clientOf([guarded.cluster.address(1)], { token: tokenOf('root') });

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
-import { COST_COLUMNS } from '../../../../client/cluster/cost-table.ts';
-import { COST_GROUPINGS, PREFIX_DEPTH_MAX } from '../../../../lib/metrics/node-costs.ts';
+import { COST_COLUMNS, COST_SOURCES } from '../../../../client/cluster/cost-table.ts';
+import { COST_GROUPINGS, type CostGrouping, PREFIX_DEPTH_MAX } from '../../../../lib/metrics/node-costs.ts';
 import { CLIENT_PERIODS, type ClientsData } from '../../sources/clients-data.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { goTo, type PageLocation, urlWith } from '../page-location.ts';
@@ -17,9 +17,6 @@ interface ChoiceProps {
   readonly location: PageLocation;
 }
 
-const NODE: Column<Row> = { title: 'Node', cellOf: ({ nodeId }) => `n${nodeId}` };
-/** The columns that a narrow screen omits. */
-const OPTIONAL: ReadonlySet<string> = new Set(['Requests/s', 'Written/s', 'Latency', 'Address', 'Source']);
 const GROUPINGS = COST_GROUPINGS.map((by) => [by, by] as const);
 const PERIODS = CLIENT_PERIODS.map(
   (seconds) => [seconds, seconds < 60 ? `${seconds} s` : `${seconds / 60} min`] as const,
@@ -28,12 +25,7 @@ const DEPTHS = Array.from({ length: PREFIX_DEPTH_MAX }, (_, at) => [at + 1, Stri
 
 /** Shows who takes each node's time. */
 export function Clients({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
-  const { by = 'client', costs = [], total = 0, silent = [] } = parts as Partial<ClientsData>;
-  const columns = COST_COLUMNS[by].map(({ title, isNumber, textOf }) => ({
-    title,
-    kind: `${isNumber === true ? 'number' : 'long'} ${OPTIONAL.has(title) ? 'optional' : ''}`,
-    cellOf: textOf,
-  }));
+  const { by = 'client', costs = [], leaderId = 0, total = 0, silent = [] } = parts as Partial<ClientsData>;
   return (
     <>
       <div class="controls">
@@ -55,11 +47,58 @@ export function Clients({ pageState: { parts }, location, filter }: ViewProps): 
         keyOf={(row) =>
           JSON.stringify([row.nodeId, row.source, row.client, row.user, row.address, row.kind, row.prefix])
         }
-        columns={[NODE, ...columns]}
+        columns={columnsOf(by, leaderId)}
         filter={filter}
-        wordsOf={(row) => [`n${row.nodeId}`, ...columns.map(({ cellOf }) => cellOf(row))]}
+        wordsOf={(row) => [
+          `n${row.nodeId}`,
+          labelOf(by, row),
+          ...COST_COLUMNS[by].map(({ textOf }) => textOf(row)),
+        ]}
       />
     </>
+  );
+}
+
+/** The row's label comes first. A narrow screen shows only the node and the time beside it, and the other texts below it. */
+function columnsOf(by: CostGrouping, leaderId: number): readonly Column<Row>[] {
+  const label = by.charAt(0).toUpperCase() + by.slice(1);
+  const others = COST_COLUMNS[by].filter(({ title }) => title !== label);
+  const texts = others.filter(({ title }) => title === 'User' || title === 'Source' || title === 'Mostly');
+  return [
+    {
+      title: label,
+      kind: 'long',
+      cellOf: (row) => (
+        <>
+          {labelOf(by, row)}
+          <div class="narrow dim">
+            {texts
+              .map(({ textOf }) => textOf(row))
+              .filter((text) => text !== '' && text !== labelOf(by, row))
+              .join(' · ')}
+          </div>
+        </>
+      ),
+    },
+    {
+      title: 'Node',
+      cellOf: ({ nodeId }) => (
+        <>
+          n{nodeId} {nodeId === leaderId && <span class="tag plain">leader</span>}
+        </>
+      ),
+    },
+    ...others.map(({ title, isNumber, textOf }) => ({
+      title,
+      kind: `${isNumber === true ? 'number' : 'long'} ${title === 'Time' ? '' : 'optional'}`,
+      cellOf: textOf,
+    })),
+  ];
+}
+
+function labelOf(by: CostGrouping, row: Row): string {
+  return (
+    row[by] || (row.source === 'client' ? `(no ${by === 'client' ? 'name' : by})` : COST_SOURCES[row.source])
   );
 }
 

@@ -3,7 +3,7 @@ import type { SettingsRevision } from '../../../../core/machine/features/gateway
 import type { ConfigurationData, SettingsDiff } from '../../sources/configuration-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
-import { DiffLines } from '../diff-lines.tsx';
+import { DiffTable } from '../diff-table.tsx';
 import { GettingStarted } from '../getting-started.tsx';
 import { urlWith, type PageLocation } from '../page-location.ts';
 import { timeText } from '../time-text.ts';
@@ -41,23 +41,31 @@ function columnsAt(location: PageLocation, live: number | undefined): readonly C
         </>
       ),
     },
-    { title: 'Time', cellOf: ({ appliedMs }) => timeText(appliedMs) },
-    { title: 'Author', kind: 'long', cellOf: ({ author }) => author || '–' },
     {
-      title: 'Message',
-      kind: 'optional long',
-      cellOf: ({ message, restored }) => (
+      title: 'Time',
+      cellOf: (row) => (
         <>
-          {message}
-          {restored !== undefined && <span class="dim"> rollback to {restored}</span>}
+          {timeText(row.appliedMs)}
+          <div class="narrow long">{messageOf(row)}</div>
         </>
       ),
     },
+    { title: 'Author', kind: 'long', cellOf: ({ author }) => author || '–' },
+    { title: 'Message', kind: 'optional long', cellOf: messageOf },
   ];
 }
 
+function messageOf({ message, restored }: SettingsRevision): JSX.Element {
+  return (
+    <>
+      {message}
+      {restored !== undefined && <span class="dim"> rollback to {restored}</span>}
+    </>
+  );
+}
+
 function Difference({
-  diff: { from, to, lines, more },
+  diff,
   live,
   location,
 }: {
@@ -65,6 +73,7 @@ function Difference({
   readonly live: number | undefined;
   readonly location: PageLocation;
 }): JSX.Element {
+  const { from, to } = diff;
   const revision = String(to);
   return (
     <section class="card" aria-label="Difference">
@@ -81,7 +90,7 @@ function Difference({
           </>
         )}
       </p>
-      <DiffLines lines={lines} more={more} />
+      <DiffTable diff={diff} />
       {live !== undefined && live !== to && from === live && (
         <p class="controls">
           <ActionButton

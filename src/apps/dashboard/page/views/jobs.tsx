@@ -22,6 +22,7 @@ export function Jobs({ pageState: { parts }, location, filter }: ViewProps): JSX
   const rows = data.queue === name ? data.queues : undefined;
   const isLoaded = isCurrent(data, location);
   const id = location.get('run');
+  const subscriptions = data.subscriptions?.filter(({ queue }) => queue === name) ?? [];
   const path = name !== '' && (
     <p>
       <a href={queueUrl('')}>All queues</a>
@@ -32,12 +33,14 @@ export function Jobs({ pageState: { parts }, location, filter }: ViewProps): JSX
     return (
       <>
         {path}
-        {isLoaded &&
-          (run ? (
-            <SelectedRun key={id} run={run} />
-          ) : (
-            <p class="card">Neither the queue nor its history has the run {id}.</p>
-          ))}
+        {isLoaded && (
+          <SelectedRun
+            key={`${id} ${name}`}
+            id={id}
+            run={run ?? false}
+            isOfOrders={subscriptions.length > 0}
+          />
+        )}
       </>
     );
   const selected = name === '' ? undefined : rows?.[0];
@@ -46,7 +49,7 @@ export function Jobs({ pageState: { parts }, location, filter }: ViewProps): JSX
   return (
     <>
       {path}
-      {selected && <SelectedQueue queue={selected} />}
+      {selected && <SelectedQueue queue={selected} subscriptions={subscriptions} />}
       <QueryForm
         label="Run ID"
         text={location.get('find') ?? ''}

@@ -16,10 +16,18 @@ const NO_VERSION = { revision: undefined, against: undefined, before: undefined 
 
 /** Shows the keys as a tree with `/` as the separator, and the selected key. */
 export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX.Element {
-  const { keys, more = false, isListDenied = false, key: known, entry, history } = parts as Partial<KeysData>;
+  const {
+    keys,
+    more = false,
+    isListDenied = false,
+    readable = [],
+    key: known,
+    entry,
+    history,
+  } = parts as Partial<KeysData>;
   const prefix = location.get('in') ?? '';
   const key = location.get('key') ?? '';
-  const isUnused = keys?.length === 0 && parts['prefix'] === '' && key === '';
+  const isUnused = keys?.length === 0 && !isListDenied && parts['prefix'] === '' && key === '';
   return (
     <>
       <NewKey prefix={prefix} onCreated={(name) => goTo(urlOfKey(location, name))} />
@@ -29,7 +37,17 @@ export function Keys({ pageState: { parts }, location, filter }: ViewProps): JSX
           {history && <KeyChanges name={key} history={history} location={location} />}
         </>
       )}
-      {isListDenied && <p class="dim">You have no permission to list the other keys at this level.</p>}
+      {isListDenied && (
+        <p class="dim">You have no permission to list the {key && 'other '}keys at this level.</p>
+      )}
+      {readable.length > 0 && (
+        <DataTable
+          title="Keys that you may read"
+          rows={readable}
+          keyOf={({ name, isFolder }) => `${isFolder} ${name}`}
+          columns={columnsAt('', location).slice(0, 1)}
+        />
+      )}
       {isUnused && <GettingStarted area="keys" />}
       {!isUnused && !isListDenied && (
         <DataTable

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { ActionButton } from '../action-button.tsx';
+import { useDraft } from '../use-draft.ts';
 import { JsonWarning } from './json-warning.tsx';
 
 export interface NewKeyProps {
@@ -11,8 +12,11 @@ export interface NewKeyProps {
 
 /** A button that opens a form for a new key. Saving fails if the key exists. */
 export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
-  const [name, setName] = useState<string>();
-  const [value, setValue] = useState('');
+  const [draft, setDraft] = useDraft<{ readonly name: string; readonly value: string }>(
+    'new key',
+    () => true,
+  );
+  const { name, value = '' } = draft ?? {};
   const form = useRef<HTMLFormElement>(null);
   const isOpen = name !== undefined;
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), [isOpen]);
@@ -20,13 +24,12 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
     // Clear the draft marker now. Navigation asks for confirmation while a draft exists, and happens before the next
     // render removes this form.
     form.current?.removeAttribute('data-draft');
-    setName(undefined);
-    setValue('');
+    setDraft(undefined);
   };
   if (name === undefined)
     return (
       <p class="path">
-        <button type="button" class="small main" onClick={() => setName(prefix)}>
+        <button type="button" class="small main" onClick={() => setDraft({ name: prefix, value })}>
           New key
         </button>
       </p>
@@ -40,7 +43,12 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
       onSubmit={(event) => event.preventDefault()}
     >
       <label>
-        Name <input class="wide" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
+        Name{' '}
+        <input
+          class="wide"
+          value={name}
+          onInput={({ currentTarget }) => setDraft({ name: currentTarget.value, value })}
+        />
       </label>
       <label>
         Value
@@ -48,7 +56,7 @@ export function NewKey({ prefix, onCreated }: NewKeyProps): JSX.Element {
           rows={4}
           value={value}
           spellcheck={false}
-          onInput={({ currentTarget }) => setValue(currentTarget.value)}
+          onInput={({ currentTarget }) => setDraft({ name, value: currentTarget.value })}
         />
       </label>
       <p class="controls">

@@ -104,6 +104,7 @@ function Restore({ name, history: { latest }, version: { revision, restore } }: 
     <>
       <ActionButton
         label="Restore"
+        verb={effect === 'delete' ? 'Delete' : 'Restore'}
         question={effect === 'delete' ? `Delete ${name}?` : `Restore ${name} to revision ${revision}?`}
         buildAction={() => ({ kind: 'restore', key: name, revision, ifRevision: latest })}
         isHidden={effect === 'none' || effect === 'expires'}

@@ -20,11 +20,13 @@ const LABELS: Readonly<Record<string, string>> = { 'timed-out': 'time elapsed', 
 export function RunTimeline({ run }: { readonly run: ShownRun }): JSX.Element | undefined {
   const spans = run.timeline.map((step): Span => {
     const isOpen = step.state === 'waiting' || step.state === 'running';
-    const endMs = isOpen ? Math.max(step.wallMs, Date.now()) : step.wallMs;
-    return { ...step, startMs: step.startedWallMs ?? step.wallMs, endMs };
+    const endMs = isOpen ? Math.max(step.wallMs, Date.now()) : (step.doneWallMs ?? step.wallMs);
+    const stop = step.state === 'gave-up' && run.stopReason !== '' && { name: run.stopReason };
+    return { ...step, ...stop, startMs: step.startedWallMs ?? step.wallMs, endMs };
   });
   if (spans.length === 0) return undefined;
   const wholeMs = Math.max(...spans.map(({ endMs }) => endMs)) - run.sentMs;
+  const labels = run.state === 'cancelled' ? { ...LABELS, 'gave-up': 'cancelled' } : LABELS;
   const positions = new Map(spans.map((span, at) => [span, at]));
   return (
     <DataTable
@@ -40,12 +42,17 @@ export function RunTimeline({ run }: { readonly run: ShownRun }): JSX.Element | 
         {
           title: 'State',
           cellOf: ({ state, inDoubt }) => (
-            <span class={colourOf(state)}>{inDoubt ? 'in doubt' : (LABELS[state] ?? state)}</span>
+            <span class={colourOf(state)}>{inDoubt ? 'in doubt' : (labels[state] ?? state)}</span>
           ),
         },
         { title: 'Attempts', kind: 'number', cellOf: ({ attempts = 1 }) => attempts },
         { title: 'Started', kind: 'optional number', cellOf: ({ startMs }) => timeText(startMs) },
-        { title: 'Took', kind: 'number', cellOf: ({ startMs, endMs }) => tookText(endMs - startMs) },
+        {
+          title: 'Took',
+          kind: 'number',
+          cellOf: ({ state, startMs, endMs, doneWallMs }) =>
+            state === 'undone' && doneWallMs === undefined ? '–' : tookText(endMs - startMs),
+        },
         {
           title: 'Since the run was sent',
           kind: 'optional waterfall',

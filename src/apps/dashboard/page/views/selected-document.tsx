@@ -2,11 +2,18 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ShapeIssue } from '../../../../client/collection/shape/check-shape.ts';
 import { isAny } from '../../../../client/collection/shape/shape-variants.ts';
-import { checkField, type DocumentField, FIELD_TYPES, fieldJson } from '../../document-field.ts';
+import {
+  checkField,
+  type DocumentField,
+  FIELD_TYPES,
+  fieldJson,
+  findSyntaxError,
+} from '../../document-field.ts';
 import type { CollectionRow, CollectionsData, ShownDocument } from '../../sources/collections-data.ts';
 import { ActionButton } from '../action-button.tsx';
-import { DiffLines } from '../diff-lines.tsx';
+import { DiffTable, TextDiff } from '../diff-table.tsx';
 import { QueryForm } from '../query-form.tsx';
+import { DRAFT_DISCARDED, useDraft } from '../use-draft.ts';
 
 /** Maximum height of a text area, in lines. */
 const ROWS_MAX = 8;
@@ -36,10 +43,10 @@ export function SelectedDocument({ collection, document, history }: SelectedDocu
           <h2>Recent changes</h2>
           {history.problem !== '' && <p class="warning">The changes are incomplete: {history.problem}</p>}
           {history.changes.length === 0 && <p class="dim">None in the history that the cluster retains.</p>}
-          {history.changes.map(({ revision, text, lines, more }) => (
+          {history.changes.map(({ revision, text, diff }) => (
             <div key={`${revision} ${text}`} class="change">
               <span class="dim">Revision {revision}:</span> {text}
-              {lines.length > 0 && <DiffLines lines={lines} more={more} />}
+              {diff.rows.length > 0 && <DiffTable diff={diff} />}
             </div>
           ))}
         </section>
@@ -51,7 +58,10 @@ export function SelectedDocument({ collection, document, history }: SelectedDocu
 const STALE_FIELDS = 'The application derives fields of this document, which an edit here leaves stale.';
 
 function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>): JSX.Element {
-  const [draft, setDraft] = useState<Draft>();
+  const [draft, setDraft, wasDiscarded] = useDraft<Draft>(
+    'document',
+    ({ base }) => base.version === document.version,
+  );
   const { base, fields } = draft ?? { base: document, fields: document.fields };
   const edit = (changed: readonly DocumentField[]): void => setDraft({ base, fields: changed });
   const add = (name: string): void => {
@@ -65,12 +75,15 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   const issuesOf = (name: string): readonly ShapeIssue[] =>
     checkField(document.shape, name, named(fields, name), named(base.fields, name));
   const changedNames = [...set.map(({ name }) => name), ...unset];
-  const needsOverride = changedNames.some((name) => document.derivesFields || issuesOf(name).length > 0);
+  const isWellFormed = set.every((field) => findSyntaxError(field) === undefined);
+  const needsOverride =
+    isWellFormed && changedNames.some((name) => document.derivesFields || issuesOf(name).length > 0);
   const force = draft?.force === true;
   return (
     <section class="card" aria-label="Document" data-draft={set.length + unset.length > 0}>
       <h2>{String(base.key)}</h2>
       {!exists && <p>This document does not exist.</p>}
+      {wasDiscarded && <p class="warning">{DRAFT_DISCARDED}</p>}
       {base.version !== document.version && (
         <p class="warning">The stored document has changed since you began to edit.</p>
       )}
@@ -95,10 +108,10 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
             question={`Save these changes to ${base.key}?`}
             buildAction={() => ({ kind: 'edit-document', ...target, set, unset, ...(force && { force }) })}
             onDone={() => setDraft(undefined)}
-            isHidden={set.length + unset.length === 0 || (needsOverride && !force)}
+            isHidden={set.length + unset.length === 0 || !isWellFormed || (needsOverride && !force)}
             isDefault
           >
-            <DiffLines lines={[...linesOf('-', replaced), ...linesOf('+', set)]} />
+            <TextDiff before={textOf(base.fields)} after={textOf(fields)} />
             <Limits hasShape={!isAny(document.shape)} />
           </ActionButton>
           {draft !== undefined && (
@@ -171,8 +184,8 @@ function Issues({ issues }: { readonly issues: readonly ShapeIssue[] }): JSX.Ele
   );
 }
 
-function linesOf(sign: string, fields: readonly DocumentField[]): readonly string[] {
-  return fields.map((field) => `${sign} ${field.name}: ${fieldJson(field)}`);
+function textOf(fields: readonly DocumentField[]): string {
+  return fields.map((field) => `${field.name}: ${fieldJson(field)}\n`).join('');
 }
 
 interface FieldProps {

@@ -1,7 +1,14 @@
 import type { JSX } from 'preact';
+import type { HistoryDetail } from '../../../../core/machine/features/queue/run-types.ts';
 import { plural } from '../../../../lib/text/plural.ts';
 import type { QueueVerb } from '../../actions/action.ts';
-import { type QueueRow, RUN_STATES, type RunsPage, type RunState } from '../../sources/jobs-data.ts';
+import {
+  type JobsData,
+  type QueueRow,
+  RUN_STATES,
+  type RunsPage,
+  type RunState,
+} from '../../sources/jobs-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { countText } from '../page-filter.ts';
 import { type PageLocation, urlWith } from '../page-location.ts';
@@ -9,7 +16,10 @@ import { timeText } from '../time-text.ts';
 import { RunTable, STATE_NAMES } from './run-table.tsx';
 
 /** Shows the state of a queue, and its actions. */
-export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Element {
+export function SelectedQueue({
+  queue,
+  subscriptions,
+}: { readonly queue: QueueRow } & Pick<JobsData, 'subscriptions'>): JSX.Element {
   const { name, oldest, schedule, nextMs, isPaused, counts } = queue;
   const button = (label: string, verb: QueueVerb, question: string, isHidden = false): JSX.Element => (
     <ActionButton
@@ -29,6 +39,11 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
         {schedule !== '' && ` · runs at ${schedule}`}
         {nextMs !== undefined && `, next at ${timeText(nextMs)}`}
       </p>
+      {subscriptions.map(({ event, history }) => (
+        <p key={event}>
+          The shop sends a job for each {event}. <HistoryNote history={history} />
+        </p>
+      ))}
       {queueNotes(queue).map((note) => (
         <p class="warning">{note}</p>
       ))}
@@ -44,6 +59,20 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
           : button('Pause queue', 'pause', `Pause the queue ${name}? Running jobs continue.`)}
       </p>
     </section>
+  );
+}
+
+/** Says what a subscription retains of its finished jobs, and how to retain more. */
+export function HistoryNote({ history }: { readonly history: HistoryDetail | undefined }): JSX.Element {
+  if (history === 'full') return <>Finished jobs stay in the history.</>;
+  return (
+    <>
+      {history === undefined
+        ? 'The queue keeps no history, so a job that has succeeded is not listed.'
+        : 'The history keeps only summaries, which do not name the order.'}{' '}
+      To keep finished jobs with their orders, subscribe a job with <code>history: 'full'</code>, or use{' '}
+      <code>--history full</code>.
+    </>
   );
 }
 

@@ -1,23 +1,58 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { ShownRun } from '../../sources/jobs-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import { timeText } from '../time-text.ts';
 import { activityOf, runUrl, STATE_NAMES } from './run-table.tsx';
 import { RunTimeline } from './run-timeline.tsx';
+import { ShopLink } from './shop-records.tsx';
 
 interface RunProps {
   readonly run: ShownRun;
 }
 
-/** Shows one run: its state and actions, why it has failed, and its timeline. */
-export function SelectedRun({ run }: RunProps): JSX.Element {
+export interface SelectedRunProps {
+  /** The ID in the URL. */
+  readonly id: string;
+  readonly run: ShownRun | false;
+  /** Whether the shop sends jobs to the run's queue. */
+  readonly isOfOrders: boolean;
+}
+
+const KEEP_HISTORY = (
+  <>
+    To keep finished jobs, define the job with <code>history: 'summary'</code> or <code>'full'</code>.
+  </>
+);
+
+/** Shows one run. If it leaves its queue without a history, its card stays, and so does an open dialog. */
+export function SelectedRun({ id, run, isOfOrders }: SelectedRunProps): JSX.Element {
+  const last = useRef(run);
+  if (run) last.current = run;
+  if (last.current) return <RunDetails run={last.current} hasLeft={!run} isOfOrders={isOfOrders} />;
+  return (
+    <p class="card">
+      The queue does not have the run {id}, and has no history of it. A job that succeeds leaves its queue.{' '}
+      {KEEP_HISTORY}
+    </p>
+  );
+}
+
+/** Shows a run's state and actions, why it has failed, and its timeline. */
+function RunDetails({
+  run,
+  hasLeft,
+  isOfOrders,
+}: RunProps & { readonly hasLeft: boolean; readonly isOfOrders: boolean }): JSX.Element {
   const { id, customId, health, state, attempts, sentMs, endedMs, host, notUndone, input, result } = run;
   const { parent, version, restarts, inDoubt = [], unreadSignals = [] } = run.workflow ?? {};
+  const orderId = isOfOrders ? /"orderId":(\d+)/.exec(input)?.[1] : undefined;
   const properties = {
     Number: customId && id,
-    Status: activityOf(run),
+    Status: !hasLeft && activityOf(run),
+    Reason: run.stopReason,
+    Order: orderId && <ShopLink to="order" id={Number(orderId)} />,
     Parent: parent && (
       <a href={runUrl(parent)}>
         {parent.queue} {parent.id}
@@ -25,7 +60,7 @@ export function SelectedRun({ run }: RunProps): JSX.Element {
     ),
     Version: version,
     Restarts: restarts,
-    Attempts: attempts,
+    Attempts: !hasLeft && attempts,
     Sent: timeText(sentMs),
     Ended: endedMs && timeText(endedMs),
     'Last host': host,
@@ -39,10 +74,15 @@ export function SelectedRun({ run }: RunProps): JSX.Element {
     <>
       <section class="card" aria-label="Run">
         <h2>
-          <HealthMark health={health} />
+          {!hasLeft && <HealthMark health={health} />}
           Run {customId || id}
-          <span class={`tag ${health}`}>{STATE_NAMES[state]}</span>
+          <span class={`tag ${hasLeft ? 'plain' : health}`}>
+            {hasLeft ? 'left the queue' : STATE_NAMES[state]}
+          </span>
         </h2>
+        {hasLeft && (
+          <p>This job has succeeded or was deleted, and its queue keeps no history of it. {KEEP_HISTORY}</p>
+        )}
         <dl>
           {Object.entries(properties).flatMap(([name, value]) =>
             value ? [<dt>{name}</dt>, <dd>{value}</dd>] : [],
@@ -51,13 +91,13 @@ export function SelectedRun({ run }: RunProps): JSX.Element {
         {endedMs !== undefined && input === '' && (
           <p class="dim">
             The history has only a summary. A job with <code>history: 'full'</code> also retains its input,
-            results and errors.
+            results, errors and reasons.
           </p>
         )}
-        <Actions run={run} />
+        <Actions run={run} hasEnded={hasLeft || endedMs !== undefined} />
       </section>
-      <Failure run={run} />
-      <RunTimeline run={run} />
+      {!hasLeft && <Failure run={run} />}
+      {!hasLeft && <RunTimeline run={run} />}
     </>
   );
 }
@@ -80,29 +120,29 @@ function Failure({ run: { reason, failure } }: RunProps): JSX.Element | undefine
   );
 }
 
-function Actions({ run }: RunProps): JSX.Element {
-  const { queue, id, customId, state, endedMs, nextAttemptMs } = run;
+function Actions({ run, hasEnded }: RunProps & { readonly hasEnded: boolean }): JSX.Element {
+  const { queue, id, customId, state, nextAttemptMs } = run;
   const [force, setForce] = useState(false);
-  const hasEnded = endedMs !== undefined;
+  const hasSteps = run.workflow !== undefined || run.timeline.length > 0;
   const label = `run ${customId || id}`;
   return (
     <div class="controls">
       <ActionButton
         label="Retry"
-        question={`Retry ${label}? It resumes at the step that failed.`}
+        question={`Retry ${label}?${hasSteps ? ' It resumes at the step that failed.' : ''}`}
         buildAction={() => ({ kind: 'retry-run', queue, id })}
-        isHidden={state !== 'failed'}
+        isHidden={hasEnded || state !== 'failed'}
       />
       {run.workflow && <RetryFrom run={run} force={force} />}
       <ActionButton
         label="Run now"
         question={`Make the next attempt of ${label} now?`}
         buildAction={() => ({ kind: 'promote-run', queue, id })}
-        isHidden={nextAttemptMs === undefined}
+        isHidden={hasEnded || nextAttemptMs === undefined}
       />
       <ActionButton
         label="Cancel run"
-        question={`Cancel ${label}? A worker undoes the steps that it has completed.`}
+        question={`Cancel ${label}? ${hasSteps ? 'A worker undoes the steps that it has completed.' : 'It gets no further attempt.'}`}
         buildAction={(reason) => ({ kind: 'cancel-run', queue, id, reason, force })}
         isHidden={hasEnded}
         asksReason
@@ -111,7 +151,7 @@ function Actions({ run }: RunProps): JSX.Element {
         <input type="checkbox" checked={force} onChange={() => setForce(!force)} /> Force: cancel after a
         pivot step, or repeat steps without an undo
       </label>
-      <SignalForm run={run} />
+      {hasSteps && <SignalForm run={run} hasEnded={hasEnded} />}
     </div>
   );
 }
@@ -141,11 +181,13 @@ function RetryFrom({ run, force }: RunProps & { readonly force: boolean }): JSX.
   );
 }
 
-function SignalForm({ run: { queue, id, customId, endedMs, waitsFor } }: RunProps): JSX.Element {
+function SignalForm({
+  run: { queue, id, customId, waitsFor },
+  hasEnded,
+}: RunProps & { readonly hasEnded: boolean }): JSX.Element {
   const [typed, setTyped] = useState<string>();
   const [data, setData] = useState('true');
   const name = typed ?? waitsFor[0] ?? '';
-  const hasEnded = endedMs !== undefined;
   return (
     <form class="controls range" onSubmit={(event) => event.preventDefault()}>
       <label hidden={hasEnded}>

@@ -8,6 +8,8 @@ import { DataTable } from '../data-table.tsx';
 import type { PageFilter } from '../page-filter.ts';
 import { urlWith } from '../page-location.ts';
 import { timeText } from '../time-text.ts';
+import { queueUrl } from './run-table.tsx';
+import { HistoryNote } from './selected-queue.tsx';
 
 /** Formats an amount that is given in the currency's minor unit. */
 export type Money = (minor: number) => string;
@@ -78,9 +80,10 @@ export function SelectedUser({ user }: Pick<ShopData, 'user'>): JSX.Element {
 
 export function SelectedOrder({
   order,
+  subscriptions,
   userNames,
   money,
-}: Pick<ShopData, 'order' | 'userNames'> & { readonly money: Money }): JSX.Element {
+}: Pick<ShopData, 'order' | 'subscriptions' | 'userNames'> & { readonly money: Money }): JSX.Element {
   if (order === false) return <p>This order does not exist.</p>;
   if (order === 'archived')
     return (
@@ -109,7 +112,33 @@ export function SelectedOrder({
         keepsOrder
       />
       <Payments order={order} money={money} />
+      {subscriptions.length > 0 && <Subscriptions order={order} subscriptions={subscriptions} />}
     </>
+  );
+}
+
+/** Links to the order's jobs in each subscribed queue. */
+function Subscriptions({
+  order,
+  subscriptions,
+}: { readonly order: Order } & Pick<ShopData, 'subscriptions'>): JSX.Element {
+  const search = { q: `"orderId":${order.orderId}}` };
+  return (
+    <DataTable
+      title="Subscribed queues"
+      rows={subscriptions}
+      keyOf={({ queue, event }) => `${event} ${queue}`}
+      columns={[
+        {
+          title: 'Queue',
+          kind: 'long',
+          cellOf: ({ queue }) => <a href={queueUrl(queue, search)}>{queue}</a>,
+        },
+        { title: 'Gets a job for', cellOf: ({ event }) => event },
+      ]}
+      notesOf={({ history }) => (history === 'full' ? [] : [<HistoryNote history={history} />])}
+      keepsOrder
+    />
   );
 }
 
@@ -151,6 +180,14 @@ type PropertyValues = Readonly<Record<string, ComponentChildren>>;
 function orderProperties(order: Order, userName: string | undefined, money: Money): PropertyValues {
   return {
     State: orderStateText(order),
+    'Ready to ship':
+      order.state !== 'paid'
+        ? undefined
+        : order.readyToShip
+          ? 'yes'
+          : order.unplaced
+            ? 'no, a report needs a review'
+            : 'no',
     User: <ShopLink to="user" id={order.userId} name={userName} />,
     Total: money(order.totalMinor),
     Shipping: formatIfSet(order.shippingMinor, money),

@@ -30,6 +30,8 @@ export interface JobStep {
   readonly untilWallMs?: number;
   /** Wall-clock time at which the wait or the step's last attempt began, in ms since 1970. */
   readonly startedWallMs?: number;
+  /** Wall-clock time at which a step of `defineWorkflow` completed, once its undo has begun. In ms since 1970. */
+  readonly doneWallMs?: number;
   /** Number of the step's attempts; absent if its first one has succeeded. */
   readonly attempts?: number;
   /** Whether the step must be undone if the job gives up. */

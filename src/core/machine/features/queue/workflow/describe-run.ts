@@ -116,6 +116,7 @@ function stepOf({ head }: Run, { name, hasUndo, undo, run, number }: StoredCall,
     wallMs,
     ...withoutUndefined({
       startedWallMs,
+      doneWallMs: undo && task.wallMs,
       hasUndo,
       attempts: attempts > 1 || (error !== undefined && run === undefined) ? attempts : undefined,
       untilWallMs: isAborted ? undefined : dueWallMs,
