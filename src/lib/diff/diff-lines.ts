@@ -1,5 +1,3 @@
-import { diffArrays } from 'diff';
-
 /** Number of context lines shown before and after a change. */
 const CONTEXT_LINES = 3;
 /** Maximum number of changed lines, which limits the time. A larger change is shown as one replacement. */
@@ -43,10 +41,46 @@ export function allLines(before: readonly string[], after: readonly string[]): r
   ];
 }
 
-function changedLines(before: string[], after: string[]): readonly string[] {
-  const changes = diffArrays(before, after, { maxEditLength: EDITS_MAX });
-  if (changes === undefined) return [...withPrefix('-', before), ...withPrefix('+', after)];
-  return changes.flatMap(({ added, removed, value }) => withPrefix(added ? '+' : removed ? '-' : ' ', value));
+/**
+ * Finds the shortest edit script (Myers, "An O(ND) Difference Algorithm and Its Variations", section 3). The package `diff`
+ * would be a twentieth of the dashboard's page.
+ */
+function changedLines(before: readonly string[], after: readonly string[]): readonly string[] {
+  // `trace[edits][removed]` is the most lines of `before` that a script with that many edits and removals can pass.
+  const trace: Int32Array[] = [];
+  for (let edits = 0, previous = Int32Array.of(0); edits <= EDITS_MAX; edits++) {
+    const row = new Int32Array(edits + 1);
+    for (let removed = 0; removed <= edits; removed++) {
+      const offset = edits - 2 * removed;
+      let at = Math.max(previous[removed] ?? 0, (previous[removed - 1] ?? -1) + 1);
+      while (at < before.length && before[at] === after[at + offset]) at++;
+      row[removed] = at;
+      if (at === before.length && at + offset === after.length)
+        return scriptOf(trace, removed, before, after);
+    }
+    trace.push((previous = row));
+  }
+  return [...withPrefix('-', before), ...withPrefix('+', after)];
+}
+
+/** Follows the trace back from the end of both texts. */
+function scriptOf(
+  trace: readonly Int32Array[],
+  removals: number,
+  before: readonly string[],
+  after: readonly string[],
+): readonly string[] {
+  const parts: (readonly string[])[] = [];
+  let [end, removed] = [before.length, removals];
+  for (const row of trace.toReversed()) {
+    const [afterAddition, afterRemoval] = [row[removed] ?? -1, (row[removed - 1] ?? -2) + 1];
+    parts.push(withPrefix(' ', before.slice(Math.max(afterAddition, afterRemoval), end)));
+    const isAddition = afterAddition >= afterRemoval;
+    end = isAddition ? afterAddition : afterRemoval - 1;
+    parts.push([isAddition ? `+ ${after[end + row.length - 1 - 2 * removed]}` : `- ${before[end]}`]);
+    if (!isAddition) removed--;
+  }
+  return [...withPrefix(' ', before.slice(0, end)), ...parts.reverse().flat()];
 }
 
 function withPrefix(prefix: string, lines: readonly string[]): readonly string[] {
