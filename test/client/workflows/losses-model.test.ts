@@ -167,7 +167,13 @@ test('runs with races, polls, early signals and unawaited steps equal the model'
       await t.close();
     }
   });
-  await fc.assert(property, { numRuns: 25 });
+  const polled: Statement[] = [
+    { op: 'race', name: 'go', race: 'declared', entrant: 'list' },
+    { op: 'send', name: 'go' },
+    { op: 'peek', name: 'go', race: 'declared' },
+    { op: 'again', name: 'go', race: 'race' },
+  ];
+  await fc.assert(property, { numRuns: 25, examples: [[polled, []]] });
 });
 
 const NOW = Temporal.ZonedDateTime.from('2030-03-31T02:30:00.000000001-04:00[America/New_York][u-ca=hebrew]');
