@@ -31,7 +31,7 @@ export function fieldJson({ type, text }: FieldValue): string {
 export function findSyntaxError({ type, text }: FieldValue): string | undefined {
   if (type === 'text') return undefined;
   if (type === 'date')
-    return parseDate(text.trim()) === undefined ? 'a date such as 2030-01-31T12:00:00Z' : undefined;
+    return parseDate(text) === undefined ? 'a date such as 2030-01-31T12:00:00Z' : undefined;
   if (type === 'bigint') return /^\s*-?\d+\s*$/.test(text) ? undefined : 'a whole number';
   const value = parseJsonOr<unknown>(text, undefined);
   if (type === 'json') return value === undefined ? 'valid JSON' : undefined;

@@ -118,6 +118,8 @@ test("all amounts of an order end equal to the provider's balances", async () =>
   await fc.assert(property, { numRuns: cases(60) });
 });
 
+const isHeldBack = (order: Order) => heldMinor(order) <= 0 || order.unplaced !== undefined;
+
 test("the guide's worker ships every paid order, unless it is fully refunded or has an unplaced report", async () => {
   await using shop = await TestShop.start();
   const { token } = await shop.user('ada');
@@ -129,7 +131,6 @@ test("the guide's worker ships every paid order, unless it is fully refunded or 
   await (
     await importFulfilment()
   )(shop.client, book, () => expect.unreachable());
-  const isHeldBack = (order: Order) => heldMinor(order) <= 0 || order.unplaced !== undefined;
   const runWorker = async (id: number): Promise<Order> => {
     await queue.resume();
     await until('an empty queue', async () =>

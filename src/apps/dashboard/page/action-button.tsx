@@ -40,7 +40,7 @@ export function ActionButton(props: ActionButtonProps): JSX.Element {
         <button
           type={props.isDefault ? 'submit' : 'button'}
           class={props.isDefault ? 'small main' : 'small'}
-          onClick={() => setDialogProps({ ...props, endpoints })}
+          onClick={() => setDialogProps({ ...props, label: props.verb ?? props.label, endpoints })}
         >
           {props.label}
         </button>
@@ -58,7 +58,6 @@ interface ConfirmDialogProps extends ActionButtonProps {
 
 function ConfirmDialog({
   label,
-  verb = label,
   question,
   buildAction,
   asksReason = false,
@@ -116,7 +115,7 @@ function ConfirmDialog({
       <div class="controls">
         {result?.isDone !== true && (
           <button type="button" class="main" disabled={isPending} onClick={() => void run()}>
-            {verb}
+            {label}
           </button>
         )}
         {!isPending && (

@@ -5,7 +5,7 @@ import { useContext, useState } from 'preact/hooks';
 export const Drafts: Context<Map<string, unknown>> = createContext(new Map());
 
 export const DRAFT_DISCARDED =
-  'Your unsaved edit was discarded, since the value that it began with was replaced, and may have been erased.';
+  'Your unsaved edit was discarded, since the value that it began with may have been erased.';
 
 /**
  * Like `useState`, for an unsaved edit. The third item says whether an earlier edit had to be discarded.

@@ -63,8 +63,6 @@ async function listQueues(
   read: ReadOptions,
 ): Promise<readonly QueueSummary[]> {
   const listed = await readableQueues(client, read);
-  const namesOf = (list: readonly { readonly queue: string }[]): Set<string> =>
-    new Set(list.map(({ queue }) => queue));
   const empty = Array.from(
     namesOf(subscriptions).difference(namesOf(listed)),
     async (name) => (await ifAllowed(client.queue(name).summary(read))) ?? [],
@@ -72,6 +70,10 @@ async function listQueues(
   return [...listed, ...(await Promise.all(empty)).flat()].sort((one, other) =>
     one.queue < other.queue ? -1 : 1,
   );
+}
+
+function namesOf(list: readonly { readonly queue: string }[]): ReadonlySet<string> {
+  return new Set(list.map(({ queue }) => queue));
 }
 
 /** Returns the rows of a list of queues, with those that need attention first. */

@@ -13,6 +13,13 @@ export interface OrderRow extends Pick<Order, 'refunded'> {
   readonly lines: string;
 }
 
+export interface ShownOrder extends Order {
+  /** What the customer owes because the provider has taken money back. */
+  readonly unpaidMinor: number;
+  /** By how much each of the `refunds` lowers the price. */
+  readonly creditsMinor: readonly number[];
+}
+
 /** An unsettled amount of an order. */
 export interface StuckOrder extends OrderRow {
   /** Why the order is stuck, as a phrase without a final period. */
@@ -64,7 +71,7 @@ export interface ShopData extends FoundUsers {
   /** The selected user; false if there is none. */
   readonly user: User | false;
   /** The selected order; false if there is none. */
-  readonly order: Order | 'archived' | false;
+  readonly order: ShownOrder | 'archived' | false;
   /** The queues that get jobs for orders. Empty unless an order is selected. */
   readonly subscriptions: readonly OrderSubscription[];
   /** Currency of the shop (ISO 4217); empty if the viewer may not read it. */

@@ -178,8 +178,8 @@ test("a cancelled run shows its reason, and an undone step the step's own time",
   await flow.cancel(id, { reason: 'the guest has called' });
   await expect(flow.result(id)).rejects.toThrow('was cancelled');
   await open(`view=jobs&queue=trip&run=${id}`);
-  const tookMs = steps[0]!.wallMs - steps[0]!.startedWallMs!;
-  const took = tookMs < 1_000 ? `${Math.round(tookMs)} ms` : `${Math.floor(tookMs / 1_000)} s`;
+  const durationMs = steps[0]!.wallMs - steps[0]!.startedWallMs!;
+  const took = durationMs < 1_000 ? `${Math.round(durationMs)} ms` : `${Math.floor(durationMs / 1_000)} s`;
   await see(
     new RegExp(`Reason\\s+the guest has called[^]*book\\s+undone.*\\s${took}[^]*has called\\s+cancelled`),
   );

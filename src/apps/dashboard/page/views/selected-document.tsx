@@ -55,13 +55,11 @@ export function SelectedDocument({ collection, document, history }: SelectedDocu
   );
 }
 
+const CHANGED = 'The stored document has changed since you began to edit.';
 const STALE_FIELDS = 'The application derives fields of this document, which an edit here leaves stale.';
 
 function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>): JSX.Element {
-  const [draft, setDraft, wasDiscarded] = useDraft<Draft>(
-    'document',
-    ({ base }) => base.version === document.version,
-  );
+  const [draft, setDraft, wasDiscarded] = useDraft<Draft>('document', (kept) => isBase(document, kept));
   const { base, fields } = draft ?? { base: document, fields: document.fields };
   const edit = (changed: readonly DocumentField[]): void => setDraft({ base, fields: changed });
   const add = (name: string): void => {
@@ -84,9 +82,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
       <h2>{String(base.key)}</h2>
       {!exists && <p>This document does not exist.</p>}
       {wasDiscarded && <p class="warning">{DRAFT_DISCARDED}</p>}
-      {base.version !== document.version && (
-        <p class="warning">The stored document has changed since you began to edit.</p>
-      )}
+      {base.version !== document.version && <p class="warning">{CHANGED}</p>}
       <form onSubmit={(event) => event.preventDefault()}>
         {fields.map((field, at) => (
           <Field
@@ -130,6 +126,10 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
       {exists && <QueryForm key={fields.length} label="New field" text="" verb="Add" onQuery={add} />}
     </section>
   );
+}
+
+function isBase({ version }: ShownDocument, { base }: Draft): boolean {
+  return base.version === version;
 }
 
 /** Returns the fields that have no equal among the others. */

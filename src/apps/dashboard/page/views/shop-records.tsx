@@ -1,9 +1,8 @@
 /** The shop's users, and the details of one user or order. */
 
 import { type ComponentChildren, Fragment, type JSX } from 'preact';
-import { creditOf, lostMinor } from '../../../../core/machine/features/shop/money.ts';
 import type { Order, OrderLine } from '../../../../core/machine/features/shop/order-types.ts';
-import type { FoundUsers, ShopData } from '../../sources/shop-data.ts';
+import type { FoundUsers, ShopData, ShownOrder } from '../../sources/shop-data.ts';
 import { DataTable } from '../data-table.tsx';
 import type { PageFilter } from '../page-filter.ts';
 import { urlWith } from '../page-location.ts';
@@ -142,19 +141,19 @@ function Subscriptions({
   );
 }
 
-function Payments({ order, money }: { readonly order: Order; readonly money: Money }): JSX.Element {
-  const { payments = [], refunds = [] } = order;
+function Payments({ order, money }: { readonly order: ShownOrder; readonly money: Money }): JSX.Element {
+  const { payments = [], refunds = [], creditsMinor } = order;
   const rows = [
     ...payments.map((payment) => ({
       ...payment,
       name: `${payment.provider} ${payment.reference}`,
       detail: payment.authorisation === undefined ? '' : `of authorisation ${payment.authorisation}`,
     })),
-    ...refunds.map((refund) => ({
+    ...refunds.map((refund, at) => ({
       ...refund,
       name: `refund ${refund.reference ?? refund.refundId} ${refund.reason ?? ''}`,
       amountMinor: -refund.amountMinor,
-      detail: creditOf(refund) === 0 ? '' : `lowers the price by ${money(creditOf(refund))}`,
+      detail: creditsMinor[at] ? `lowers the price by ${money(creditsMinor[at])}` : '',
     })),
   ];
   return (
@@ -177,7 +176,7 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
 
 type PropertyValues = Readonly<Record<string, ComponentChildren>>;
 
-function orderProperties(order: Order, userName: string | undefined, money: Money): PropertyValues {
+function orderProperties(order: ShownOrder, userName: string | undefined, money: Money): PropertyValues {
   return {
     State: orderStateText(order),
     'Ready to ship':
@@ -193,7 +192,7 @@ function orderProperties(order: Order, userName: string | undefined, money: Mone
     Shipping: formatIfSet(order.shippingMinor, money),
     Tax: formatIfSet(order.taxMinor, money),
     'Refund due': formatIfSet(order.refundDueMinor, money),
-    Unpaid: lostMinor(order) === 0 ? undefined : money(lostMinor(order)),
+    Unpaid: formatIfSet(order.unpaidMinor || undefined, money),
     Payment: order.paymentReference,
     Address: order.address && Object.values(order.address).join(', '),
     Created: timeText(order.createdWallMs),

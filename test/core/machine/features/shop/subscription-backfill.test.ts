@@ -23,20 +23,20 @@ const change = fc.record({
   at: fc.nat({ max: ORDERS - 1 }).map((at) => ORDERS - 1 - at),
 });
 
-test('each order gets one job from the backfill or from its event, whatever changes meanwhile', () => {
+test('each order gets one job from the backfill or from its event, whatever changes meanwhile', async () => {
   const property = fc.property(fc.array(change, { maxLength: 4 }), fc.nat(ORDERS), (changes, expiring) => {
     const shop = new ShopStore(SINCE.subscriptionBackfills);
     const order = { userId: shop.register('ada'), lines: [{ productId: shop.add('mug', 1e6), quantity: 1 }] };
-    const place = (details = {}) => shop.order({ kind: 'place-order', ...order, ...details }).orderId;
+    const addOrder = (details = {}) => shop.order({ kind: 'place-order', ...order, ...details }).orderId;
     const ids = Array.from({ length: ORDERS }, (_, at) =>
-      place(at === expiring ? { reserveMs: RESERVE_MS_MIN } : {}),
+      addOrder(at === expiring ? { reserveMs: RESERVE_MS_MIN } : {}),
     );
-    shop.do({ kind: 'cancel-order', orderId: place() });
+    shop.do({ kind: 'cancel-order', orderId: addOrder() });
     shop.wait(RESERVE_MS_MIN - 1);
     shop.do(SUBSCRIBE);
     for (const { kind, at } of changes) {
       shop.wait(1);
-      if (kind === 'place') ids.push(place());
+      if (kind === 'place') ids.push(addOrder());
       else if (kind === 'subscribe') shop.do(SUBSCRIBE);
       else if (kind === 'restart') shop.restart();
       else shop.do({ kind, orderId: ids[at]! });
@@ -51,5 +51,5 @@ test('each order gets one job from the backfill or from its event, whatever chan
     );
     expect(sent.sort((one, other) => one - other)).toEqual(ids);
   });
-  fc.assert(property, { numRuns: 5, examples: [[[{ kind: 'pay-order', at: ORDERS - 1 }], 0]] });
+  await fc.assert(property, { numRuns: 5, examples: [[[{ kind: 'pay-order', at: ORDERS - 1 }], 0]] });
 });
