@@ -76,6 +76,8 @@ function model(program: readonly Statement[], early: readonly string[]) {
   let isLost = false;
   // The steps of a refused turn never begin.
   let begun = 0;
+  // A turn that polls a wait first runs as if the wait had no signal.
+  let polledName: string | undefined;
   for (const [at, each] of program.entries()) {
     const queue = ('name' in each && queues.get(each.name)) || [];
     if (each.op === 'send') queue.push(at);
@@ -85,15 +87,19 @@ function model(program: readonly Statement[], early: readonly string[]) {
       hidden.set(each.name, each.op === 'race' && !BARE.includes(each.entrant));
     if ((each.op === 'race' || each.op === 'again' || each.op === 'peek') && raced.has(each.name)) {
       const isOpen = raced.get(each.name) === undefined;
+      const isPolled = each.op === 'again' && polledName === each.name;
+      if (isOpen || isPolled || each.op === 'peek')
+        polledName = isOpen && each.op === 'peek' ? each.name : undefined;
       if (each.op === 'peek') begun = actions.length;
-      if (isOpen && hidden.get(each.name) && each.race !== 'declared')
+      if ((isOpen || isPolled) && hidden.get(each.name) && each.race !== 'declared')
         return { actions: actions.slice(0, begun), end: 'use run.race' };
       if (isOpen) begun = actions.length;
       raced.set(each.name, raced.get(each.name) ?? queue.shift());
       seen.push(raced.get(each.name) ?? 'timer');
     }
     if (each.op === 'send' || each.op === 'step' || each.op === 'fetch') actions.push(at);
-    if (AWAITING.includes(each.op === 'step' ? each.use : each.op)) begun = actions.length;
+    if (AWAITING.includes(each.op === 'step' ? each.use : each.op))
+      [begun, polledName] = [actions.length, undefined];
     if (each.op === 'step') isLost ||= each.fails && !USES[each.use][0];
     if (each.op === 'fetch' && each.read === 'status') return { actions, end: 'was not stored' };
     if (each.op === 'fetch' && each.read === 'id') seen.push(at);
