@@ -67,12 +67,12 @@ export function omitsDocuments({ documents, indexes }: CollectionStatus, index: 
 }
 
 export function omissionError(
-  { isStored }: DefinedCollection,
+  defined: DefinedCollection,
   { name }: IndexDefinition,
   path: string,
 ): StoreError {
   const message = `the query of ${name} would miss the documents without ${path}, which that index omits`;
-  const advice = isStored === true ? OPENED_OMIT_ADVICE : OMIT_ADVICE;
+  const advice = defined.isStored === true ? OPENED_OMIT_ADVICE : OMIT_ADVICE;
   return new StoreError('BAD_REQUEST', message, { advice, indexName: name });
 }
 

@@ -29,8 +29,8 @@ export interface Decision {
 const ADVICE = 'Store those values with a migration without a function, and then repeat this.';
 
 /** Whether `refuseUndecidedValues` may refuse any document. */
-export function mayBeUndecided({ shape }: DefinedCollection, { filter, change }: Decision): boolean {
-  const shapes = shape.appliedShapes;
+export function mayBeUndecided(defined: DefinedCollection, { filter, change }: Decision): boolean {
+  const shapes = defined.shape.appliedShapes;
   if (shapes === undefined || (filter ?? change) === undefined) return false;
   return shapes.defaults.length > 1 || shapes.computed.length > 0;
 }
