@@ -221,6 +221,8 @@ test('an edit does not overwrite a concurrent change, and a document can lose a 
   await see('age must be a number');
   await on('//body[not(.//dialog)][not(.//button[.="Save"])]', 'true');
   await enter('Value of age', '42');
+  await on('//label[contains(., "Ignore the schema")]/input', '(element.click(), true)');
+  await click('Save');
   await click('Save', '//dialog');
   await see('The document was saved.');
   expect(await collection.get(-1)).toEqual({ ...user(-1), name: 'Theirs', zip: undefined, age: 42 });
