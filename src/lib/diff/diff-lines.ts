@@ -71,9 +71,11 @@ function scriptOf(
   after: readonly string[],
 ): readonly string[] {
   const parts: (readonly string[])[] = [];
-  let [end, removed] = [before.length, removals];
+  let end = before.length;
+  let removed = removals;
   for (const row of trace.toReversed()) {
-    const [afterAddition, afterRemoval] = [row[removed] ?? -1, (row[removed - 1] ?? -2) + 1];
+    const afterAddition = row[removed] ?? -1;
+    const afterRemoval = (row[removed - 1] ?? -2) + 1;
     parts.push(withPrefix(' ', before.slice(Math.max(afterAddition, afterRemoval), end)));
     const isAddition = afterAddition >= afterRemoval;
     end = isAddition ? afterAddition : afterRemoval - 1;

@@ -34,6 +34,7 @@ interface ZodSchema {
     readonly def: Definition;
     readonly optin?: string;
     readonly optout?: string;
+    readonly traits?: ReadonlySet<string>;
     readonly bag?: { readonly Class?: { readonly name: string } };
   };
 }
@@ -59,17 +60,24 @@ const NUMBER_FORMATS: Readonly<Record<string, SchemaNode | []>> = {
   float64: [],
 };
 
-export function readZod({ _zod: { def, bag, optin, optout } }: ZodSchema, link: Link): SchemaNode {
+export function readZod({ _zod: { def, bag, traits } }: ZodSchema, link: Link): SchemaNode {
   // A schema such as `z.int()` or `z.url()` is its own first check.
   const checks = [def, ...(def.checks ?? []).map(({ _zod }) => _zod.def)];
   const steps = checks.flatMap(readCheck);
   if (def.type === 'custom') return pipeNode(namedNode(bag?.Class?.name), steps);
-  // `optional()` leaves a missing value to an inner default. A preprocessor around it skips a missing field.
+  // `optional()` leaves undefined to an inner default, and `exactOptional()` always leaves it to the inner schema.
   const inner = def.type === 'optional' ? (def['innerType'] as ZodSchema) : undefined;
-  const node = pipeNode(inner?._zod.optin === 'defaulted' ? link(inner) : readType(def, link), steps);
-  return def.type === 'pipe' && optin === 'optional' && optout === 'optional'
-    ? orNode(node, 'undefined')
-    : node;
+  const isPassedOn = inner?._zod.optin === 'defaulted' || traits?.has('$ZodExactOptional') === true;
+  return pipeNode(isPassedOn ? link(inner) : readType(def, link), steps);
+}
+
+/** An object skips a missing field that is optional on both sides, even if the field's schema rejects undefined. */
+function readField(field: ZodSchema, link: Link): SchemaNode {
+  const { def, optin, optout, traits } = field._zod;
+  const own = link(field);
+  const isPlain = def.type === 'optional' && traits?.has('$ZodExactOptional') !== true;
+  if (isPlain || optin !== 'optional' || optout !== 'optional') return own;
+  return { ...own, read: () => orNode(own, 'undefined') };
 }
 
 function readType(def: Definition, link: Link): SchemaNode {
@@ -79,7 +87,11 @@ function readType(def: Definition, link: Link): SchemaNode {
     case 'literal':
       return valuesNode(def.values ?? enumValues(def.entries));
     case 'object':
-      return { kind: 'object', fields: linkFields(def.shape, link), rest: part('catchall') };
+      return {
+        kind: 'object',
+        fields: linkFields(def.shape, (field) => readField(field, link)),
+        rest: part('catchall'),
+      };
     case 'record': {
       const keepsOthers = def['mode'] === 'loose';
       return { kind: 'object', fields: {}, rest: part('valueType'), key: part('keyType'), keepsOthers };
