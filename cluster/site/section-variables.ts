@@ -5,12 +5,14 @@ import { readCacheFile } from '../../src/apps/gateway/cache-file.ts';
 import { isRecord } from '../../src/lib/base/is-object.ts';
 import { tryOr } from '../../src/lib/base/try-or.ts';
 import { SettingsError } from '../../src/lib/config/settings-error.ts';
-import { isS3Address } from '../../src/lib/text/s3-address.ts';
 import type { Environment } from './resolve-fields.ts';
 import type { PlannedProgram } from './supervised-program.ts';
 
 /** A region is no secret, and a service that has credentials of its own still needs it. */
 const AWS_VARIABLE = /^AWS_(?!(?:DEFAULT_)?REGION$)/;
+/** The fields that say where backups go: a destination, or a command such as `aws s3 cp - s3://bucket/file`. */
+const DESTINATION_FIELDS: readonly string[] = ['to', 'pipe', 'after'];
+const S3_ADDRESS = /\bs3:\/\//i;
 /** How a gateway's configuration refers to a variable. */
 const REFERENCE = /\benv:(\w+)/g;
 
@@ -28,7 +30,7 @@ export async function findSectionVariables(
 ): Promise<readonly string[]> {
   const inherited = Object.keys(environment).filter((name) => !(name in section.environment));
   if (section.kind === 'backups')
-    return isS3Address(textOf(section, 'to') ?? '')
+    return DESTINATION_FIELDS.some((field) => S3_ADDRESS.test(textOf(section, field) ?? ''))
       ? inherited.filter((name) => AWS_VARIABLE.test(name))
       : [];
   const file = textOf(section, 'settings');

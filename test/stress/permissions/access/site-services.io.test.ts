@@ -204,6 +204,11 @@ function writeSharingSite(fields: object): string {
 test.each([
   [{ backups: { to: 'backups' } }, []],
   [{ backups: { to: 's3://a/b' } }, ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE']],
+  [{ backups: { pipe: 'aws s3 cp - s3://a/b' } }, ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE']],
+  [
+    { backups: { to: 'backups', after: 'aws s3 sync backups s3://a/b' } },
+    ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE'],
+  ],
   [{ backups: { to: 's3://a/b', on: '127.0.0.2' } }, ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE']],
   [{ backups: { environment: { KVORUM_BACKUP_TO: 's3://a/b', AWS_PROFILE: 'own' } } }, ['AWS_ACCESS_KEY_ID']],
   [{ gateway: true }, ['BILLING_KEY']],
