@@ -162,3 +162,33 @@ test('the newest shape that records bounds decides, also behind a shape of 0.24'
   await expect(opened.insert({ id: 1, n: 6 })).rejects.toThrow('n must be at most 5, not 6');
   await opened.insert({ id: 1, n: 5 });
 });
+
+test('a change in a recursive part is refused only if that part has a transformation', async () => {
+  const store = open();
+  const name = z.string().trim();
+  const tree: z.ZodType = z.lazy(() => z.object({ name, children: z.array(tree) }));
+  const things = store.collection(defineThings(z.object({ id, name, meta: z.json(), tree })));
+  await things.insert({ id: 1, name: 'a', meta: null, tree: { name: 'a', children: [] } });
+  const opened = await store.collections.open('things');
+  expect(await opened.update(1, { meta: { tags: ['new'] } })).toMatchObject({ meta: { tags: ['new'] } });
+  await expect(opened.update(1, { tree: { children: [{ name: ' b', children: [] }] } })).rejects.toThrow(
+    'the schema transforms tree.children.0',
+  );
+});
+
+test('a write may not leave an object that fits no variant of its union', async () => {
+  const store = open();
+  const schema = z.discriminatedUnion('state', [
+    z.object({ id, state: z.literal('open'), n: z.int() }),
+    z.object({ id, state: z.literal('sent'), n: z.int(), parcel: z.string() }),
+  ]);
+  await store.collection(defineThings(schema)).insert({ id: 1, state: 'open', n: 0 });
+  await store.collection(defineThings(z.looseObject({ id }))).insert({ id: 2, state: 'sent', n: 0 });
+  const opened = await store.collections.open('things');
+  const message = 'the document fits no variant of the schema';
+  await expect(opened.update(1, { state: 'sent' })).rejects.toThrow(message);
+  await expect(opened.insert({ id: 3, state: 'sent', n: 0 })).rejects.toThrow(message);
+  await opened.update(1, { state: 'sent', parcel: 'p1' });
+  expect(await opened.increment(1, 'n', 1)).toBe(1);
+  expect(await opened.update(2, { n: 5 })).toMatchObject({ n: 5 });
+});

@@ -183,3 +183,52 @@ test('a transformation that reads the clock for some documents is refused each t
   await t.insert({ id: 0, name: ' Ann ' });
   for (let id = 1; id < 20; id += 2) await expect(t.insert({ id, name: ' Ann ' })).rejects.toThrow('paidAt');
 });
+
+/** Stores a document as an earlier deployment has, and returns the collection under a later schema. */
+async function storedUnder(schema: z.ZodType, document: object) {
+  const store = open();
+  await store.collection(defineThings(before.loose())).insert({ id: 1, ...document });
+  return store.collection(defineThings(schema));
+}
+
+test('a default does not replace the value that a preprocessor takes from an old field', async () => {
+  const schema = z.preprocess(
+    (thing: { tier?: string }) => ({ plan: thing.tier, ...thing }),
+    before.extend({ tier: z.string().optional(), plan: z.string().default('free') }),
+  );
+  const t = await storedUnder(schema, { tier: 'gold' });
+  expect(await t.get(1)).toMatchObject({ plan: 'gold' });
+  expect(await t.update(1, {})).toMatchObject({ plan: 'gold' });
+});
+
+test('a default behind a preprocessor gives no reader its own user', async () => {
+  const value = z.string().default(() => request.getStore()?.user ?? 'nobody');
+  const t = await storedUnder(
+    z.preprocess((thing) => thing, before.extend({ value })),
+    {},
+  );
+  await expect(request.run({ user: 'ann' }, () => t.get(1))).rejects.toThrow(REFUSED);
+});
+
+test('a default that its own field would reject hides no computed field, and no generated default', async () => {
+  const schema = before.extend({ email: z.email().default('') });
+  const computing = schema.transform((thing) => ({ ...thing, twice: 2 * thing.id }));
+  expect(await (await storedUnder(computing, {})).get(1)).toEqual({ id: 1, email: '', twice: 2 });
+  const generating = schema.extend({ value: z.string().default(randomUUID) });
+  await expect((await storedUnder(generating, {})).get(1)).rejects.toThrow(REFUSED);
+});
+
+test('a record gets the constant default for a new member of its enum', async () => {
+  const counts = z.record(z.enum(['open', 'done']), z.int().default(0));
+  const t = await storedUnder(before.extend({ counts }), { counts: { open: 1 } });
+  await t.ready();
+  expect(await t.get(1)).toEqual({ id: 1, counts: { open: 1, done: 0 } });
+});
+
+test('an object that lacks a new field gets it from the fallback of that object', async () => {
+  const settings = z
+    .object({ theme: z.string(), language: z.string() })
+    .catch({ theme: 'light', language: 'en' });
+  const t = await storedUnder(before.extend({ settings }), { settings: { theme: 'dark' } });
+  expect(await t.get(1)).toEqual({ id: 1, settings: { theme: 'dark', language: 'en' } });
+});

@@ -17,13 +17,24 @@ interface Evaluation {
   readonly readsClock: boolean;
 }
 
+/** What a schema accepts, with its defaults. */
+export interface DeclaredDefaults {
+  readonly all: Shape;
+  /**
+   * Only the constants that a document may get before the schema runs: none behind a preprocessor, which may supply
+   * another value, and none that their own field rejects, such as an empty text for an email address.
+   */
+  readonly early: Shape;
+}
+
 /**
  * Returns what a schema accepts. The alternative `absent` of a field with a default has `default` if that is a constant,
  * and otherwise `isGenerated`. A default that throws is generated, as is one that gives undefined for a required field.
  */
-export function readDeclaredDefaults(schema: StandardSchema): Shape {
+export function readDeclaredDefaults(schema: StandardSchema): DeclaredDefaults {
   const first = new Map<SchemaLink, Evaluation>();
   const undecided = readShape(schema, 'input', {
+    skipsPreprocessors: true,
     withDefault(field, link) {
       // A transformation may make a field optional, which only its result for a missing one shows.
       if (field.some(({ kind, isTransformed }) => isTransformed ?? kind === 'absent'))
@@ -31,18 +42,23 @@ export function readDeclaredDefaults(schema: StandardSchema): Shape {
       return field;
     },
   });
-  if (first.size === 0) return undecided;
+  if (first.size === 0) return { all: undecided, early: [] };
   // A default may hold the function `Date.now` itself, which only another millisecond reveals.
   if (first.values().some(({ value }) => value !== undefined)) waitForClockTick();
   const decided = new Map(Array.from(first, ([link, evaluation]) => [link, decideDefault(link, evaluation)]));
-  return readShape(schema, 'input', {
-    withDefault(field, link) {
-      const absent = decided.get(link);
-      if (absent !== undefined) return [...field.filter(({ kind }) => kind !== 'absent'), absent];
-      const isOptional = first.get(link)?.isValid === true && !hasKind(field, 'absent');
-      return isOptional ? [...field, { kind: 'absent' }] : field;
-    },
-  });
+  const withDefault = (field: Shape, link: SchemaLink, absent = decided.get(link)): Shape => {
+    if (absent !== undefined) return [...field.filter(({ kind }) => kind !== 'absent'), absent];
+    const isOptional = first.get(link)?.isValid === true && !hasKind(field, 'absent');
+    return isOptional ? [...field, { kind: 'absent' }] : field;
+  };
+  const withEarlyDefault = (field: Shape, link: SchemaLink): Shape => {
+    const isRejected = decided.get(link) && attempt(link.schema, first.get(link)?.value)?.issues;
+    return withDefault(field, link, isRejected ? { kind: 'absent' } : undefined);
+  };
+  return {
+    all: readShape(schema, 'input', { withDefault, skipsPreprocessors: true }),
+    early: readShape(schema, 'input', { withDefault: withEarlyDefault }),
+  };
 }
 
 /** Returns undefined if the field has got no value. */

@@ -9,7 +9,7 @@ import { withKey } from '../collection-errors.ts';
 import { copyOf, type DocumentPath, ownValue, type PlainObject } from '../plain-objects.ts';
 import { applyDefaults, findLackingDefault } from '../shape/apply-defaults.ts';
 import { readShape } from '../shape/read-shape.ts';
-import { hasPart, hasUnknownPart, partShape } from '../shape/shape-variants.ts';
+import { hasPart, hasTransformedPart, hasUnknownPart, partShape } from '../shape/shape-variants.ts';
 import { readDeclaredDefaults } from './declared-defaults.ts';
 import { areLists, findDifferences, isSame, itemsIn, type LoneField, pathKey } from './differences.ts';
 import { waitForClockTick } from './document-parser.ts';
@@ -18,7 +18,7 @@ import { generatedDefaultError } from './incomplete-error.ts';
 /** What the definition has decided once, so that all its reads agree. */
 interface Decisions {
   readonly defaults: Shape;
-  /** The parts of `defaults` that lead to a constant and to a generated default, which each read searches. */
+  /** The parts of `defaults` that lead to a constant which is added before the schema runs, and to a generated default, which each read searches. */
   readonly constants: Shape;
   readonly generated: Shape;
   /** The schema's output, if a function of the schema may add or change fields in it; otherwise empty. */
@@ -61,12 +61,12 @@ export class DocumentReader {
    */
   read(json: unknown, { refusesGenerated }: { readonly refusesGenerated: boolean }): PlainObject {
     const schema = this.#schema;
-    const { defaults, constants, generated, computing } = this.#decisions;
+    const { constants, generated, computing } = this.#decisions;
     const lacksConstant = findLackingDefault(json, constants, 'default') !== undefined;
     const lacking = refusesGenerated ? findLackingDefault(json, generated, 'isGenerated') : undefined;
     // A transformation may replace a default, which only a comparison with the stored document shows.
     const stored = lacksConstant && computing.length > 0 ? fromTaggedValue(copyOf(json)) : undefined;
-    if (lacksConstant) applyDefaults(json, [defaults], 'only');
+    if (lacksConstant) applyDefaults(json, [constants], 'only');
     const converted = fromTaggedValue(json) as PlainObject;
     // If the schema rejects the document, it may expect a `Buffer` where the conversion has made a `Uint8Array`.
     const first = attempt(schema, converted);
@@ -89,11 +89,14 @@ export class DocumentReader {
   /** Returns the added fields that each read may add, and refuses the others. */
   #repeatable(document: PlainObject, added: readonly LoneField[]): readonly LoneField[] {
     const { defaults, computing } = this.#decisions;
-    const computed = added.filter(({ path }) => {
-      const declared = path.reduce(partShape, defaults);
-      if (declared.some(({ isGenerated }) => isGenerated)) this.#refuse(document, path);
+    const hasConstant = ({ path }: LoneField): boolean =>
+      path.reduce(partShape, defaults).some((variant) => variant.default !== undefined);
+    const computed = added.filter((field) => {
+      const { path } = field;
+      if (path.reduce(partShape, defaults).some(({ isGenerated }) => isGenerated))
+        this.#refuse(document, path);
       // Otherwise the field's own default has given the definition no value, so it gives a read none either.
-      return isComputedAt(computing, path) || declared.some((variant) => variant.default !== undefined);
+      return isComputedAt(computing, path) || hasConstant(field);
     });
     if (computed.length === 0) return computed;
     // Within one millisecond, both runs would read the same time. The wait blocks the process, so it happens only until a
@@ -101,7 +104,8 @@ export class DocumentReader {
     const isFull = this.#ignoringClock.size >= PATHS_MAX;
     const paths = isFull ? [] : computed.map(({ path }) => pathKey(path));
     if (paths.some((path) => !this.#ignoringClock.has(path))) waitForClockTick();
-    const again = outputOf(this.#schema, document);
+    const run = (): unknown => outputOf(this.#schema, document);
+    const again = computed.some(hasConstant) ? this.#inOwnContext(run) : run();
     for (const { path, value } of computed)
       if (!isSame(value, partAt(again, path))) this.#refuse(document, path);
     for (const path of paths) this.#ignoringClock.add(path);
@@ -114,13 +118,13 @@ export class DocumentReader {
 
   get #decisions(): Decisions {
     return (this.#decided ??= this.#inOwnContext(() => {
-      const defaults = readDeclaredDefaults(this.#schema);
+      const { all: defaults, early } = readDeclaredDefaults(this.#schema);
       const output = readShape(this.#schema, 'output');
       return {
         defaults,
-        constants: leadingTo(defaults, 'default'),
+        constants: leadingTo(early, 'default'),
         generated: leadingTo(defaults, 'isGenerated'),
-        computing: hasUnknownPart(output) ? output : [],
+        computing: hasUnknownPart(output) || hasTransformedPart(output) ? output : [],
       };
     }));
   }

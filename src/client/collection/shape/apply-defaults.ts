@@ -3,7 +3,15 @@
 import type { Shape, ShapeVariant } from '../../../core/machine/features/collection/collection-types.ts';
 import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
 import type { DocumentPath } from '../plain-objects.ts';
-import { declaredNames, fieldShape, hasPart, itemShape, itemsOf, objectsFor } from './shape-variants.ts';
+import {
+  declaredNames,
+  fieldShape,
+  hasPart,
+  isAny,
+  itemShape,
+  itemsOf,
+  objectsFor,
+} from './shape-variants.ts';
 
 /** Which variants of a union to use for an object, if several can accept it. */
 type Choice = 'first' | 'only';
@@ -76,7 +84,7 @@ export function hasDefaults(shape: Shape): boolean {
 
 function chosenObject(shape: Shape, fields: Readonly<Record<string, unknown>>, choice: Choice): Shape {
   const objects = objectsFor(shape, fields);
-  return objects.length > 1 ? objects.slice(0, Number(choice === 'first')) : objects;
+  return objects.length > 1 || isAny(shape) ? objects.slice(0, Number(choice === 'first')) : objects;
 }
 
 function defaultOf(objects: readonly Shape[], name: string): string | undefined {

@@ -17,7 +17,6 @@ import {
   describeShape,
   fieldShape,
   hasKind,
-  hasTransformedPart,
   isAny,
   itemShape,
   itemsOf,
@@ -60,7 +59,7 @@ export function checkShape(shape: Shape, json: unknown, stored: unknown, path = 
 
 /** Like `checkShape`, but returns the numbers that are out of bounds, and the values that the schema transforms. */
 export function checkRules(shape: Shape, json: unknown, stored: unknown): readonly ShapeIssue[] {
-  return checkChanges((...args) => judgeRules(shape, ...args), shape, [json, stored], '');
+  return checkChanges(judgeRules, shape, [json, stored], '');
 }
 
 /** Whether two values of typed JSON are equal, whatever the order of their fields. */
@@ -83,15 +82,11 @@ function judgeKind(shape: Shape, json: unknown, path: string): ShapeIssue | Shap
   return { isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${actual}` };
 }
 
-function judgeRules(root: Shape, shape: Shape, json: unknown, path: string): ShapeIssue | Shape {
+function judgeRules(shape: Shape, json: unknown, path: string): ShapeIssue | Shape {
   const fields = fieldsOf(json);
   const objects = fields === undefined || isAny(shape) ? [] : objectsFor(shape, fields);
   const variants = objects.length > 0 ? objects : shape.filter((variant) => accepts([variant], json));
-  if (
-    variants.some(
-      ({ isTransformed, isRecursive }) => isTransformed ?? (isRecursive && hasTransformedPart(root)),
-    )
-  ) {
+  if (variants.some(({ isTransformed, repeatsTransformed }) => isTransformed ?? repeatsTransformed)) {
     const message = `the schema transforms ${path || 'the document'}, which only the application's definition can do`;
     return { isError: true, path, message, rule: 'definition' };
   }
@@ -135,10 +130,16 @@ function checkChanges(
     );
   }
   const after = new Map(Object.entries(fields));
-  const before = new Map(Object.entries(fieldsOf(stored) ?? {}));
+  const storedFields = fieldsOf(stored);
+  const before = new Map(Object.entries(storedFields ?? {}));
   // A new object must have all required fields. In a stored one, only a field that the write removes counts as missing.
-  const expected = fieldsOf(stored) === undefined ? declaredNames(shape) : before.keys();
-  return [...new Set([...after.keys(), ...expected])].flatMap((name) =>
+  const expected = storedFields === undefined ? declaredNames(shape) : before.keys();
+  const issues = [...new Set([...after.keys(), ...expected])].flatMap((name) =>
     checkChanges(judge, fieldShape(shape, name), [after.get(name), before.get(name)], inner(name)),
   );
+  // Each field may fit another variant of a union.
+  const fits = (each: typeof storedFields): boolean =>
+    each === undefined || objectsFor(shape, each).length > 0;
+  if (issues.length > 0 || judge !== judgeKind || fits(fields) || !fits(storedFields)) return issues;
+  return [{ isError: false, path, message: `${path || 'the document'} fits no variant of the schema` }];
 }
