@@ -110,3 +110,12 @@ test.each([
     expect(await t.deleteMany('byDue', ACME)).toBe(1);
   },
 );
+
+test('a range fails also if it is the call that builds the index', async () => {
+  const store = open();
+  const all = base.extend({ dueAt: z.unknown() });
+  await store.collection(defineThings(all)).insert({ id: 1, tenant: 'acme', dueAt: undefined });
+  await expect(store.collection(defineThings(all, BY_DUE)).count('byDue', ACME)).rejects.toThrow(
+    'without dueAt',
+  );
+});

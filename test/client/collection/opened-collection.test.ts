@@ -192,3 +192,11 @@ test('a write may not leave an object that fits no variant of its union', async 
   expect(await opened.increment(1, 'n', 1)).toBe(1);
   expect(await opened.update(2, { n: 5 })).toMatchObject({ n: 5 });
 });
+
+test('the bounds of both schemas of a pipe apply', async () => {
+  const store = open();
+  await store.collection(defineThings(z.object({ id, n: z.number().min(0).pipe(z.int().max(5)) }))).ready();
+  const opened = await store.collections.open('things');
+  await expect(opened.insert({ id: 1, n: -1 })).rejects.toThrow('n must be at least 0');
+  await expect(opened.insert({ id: 1, n: 6 })).rejects.toThrow('n must be at most 5');
+});
