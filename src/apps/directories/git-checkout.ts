@@ -20,7 +20,7 @@ export type GitEnvironment = Readonly<Record<string, string | undefined>>;
 
 /** The tracked paths whose working tree does not have what a commit would. */
 export interface IndexStates {
-  /** Uninitialized submodules, and files outside a sparse checkout. */
+  /** Uninitialized submodules, and files whose absence git overlooks, as outside a sparse checkout. */
   readonly absent: readonly string[];
   /** Files with changes that git overlooks, because of `--skip-worktree` or `--assume-unchanged`. */
   readonly hidden: readonly string[];
@@ -50,8 +50,7 @@ const AUTHOR_LENGTH_MAX = 100;
 /** How `git ls-files` marks a submodule and a symbolic link. */
 const SUBMODULE_MODE = '160000';
 const LINK_MODE = '120000';
-/** The status of `--skip-worktree`, which a sparse checkout uses too. `--assume-unchanged` makes a status lower case. */
-const SKIPPED_STATUS = /^s$/i;
+/** `S` is the status of `--skip-worktree`, which a sparse checkout uses too. `--assume-unchanged` makes a status lower case. */
 const OVERLOOKED_STATUS = /^[Sa-z]$/;
 /** Length of an object's ID in a repository with SHA-1. */
 const SHA1_LENGTH = 40;
@@ -122,7 +121,7 @@ export class GitCheckout {
     });
     const statOf = (path: string) => tryOr(() => lstatSync(join(this.directory, path)), undefined);
     const isAbsent = ({ status, mode, path }: IndexEntry): boolean =>
-      mode === SUBMODULE_MODE ? statOf(`${path}/.git`) === undefined : SKIPPED_STATUS.test(status);
+      mode === SUBMODULE_MODE ? statOf(`${path}/.git`) === undefined : OVERLOOKED_STATUS.test(status);
     const isPlainLink = ({ mode, id, path }: IndexEntry): boolean =>
       mode === LINK_MODE &&
       statOf(path)?.isFile() === true &&

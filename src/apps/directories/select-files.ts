@@ -127,7 +127,7 @@ function findPruned(
   refuse(
     pruned.filter((path) => git.has('absent', realPathOf(path))),
     '--prune would delete keys only because git has not checked out',
-    'Run `git submodule update --init`, widen the sparse checkout, or spare those keys with --exclude GLOB.',
+    'Run `git submodule update --init`, widen the sparse checkout, undo --assume-unchanged, or spare those keys with --exclude GLOB.',
   );
   return pruned;
 }

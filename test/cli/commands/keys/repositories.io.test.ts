@@ -132,6 +132,16 @@ test('a file that git overlooks counts as changed only if git would call it so',
   expect(await kvorum(IMPORT, join(repo, 'app'))).toMatchObject(failure('overlooks the changes of "db"'));
 });
 
+test.each(['--skip-worktree', '--assume-unchanged'])('a deletion behind %s prunes no key', async (flag) => {
+  const { kvorum, stored } = await setUp();
+  const repo = checkoutOf({ a: '', db: '' });
+  await kvorum(IMPORT, repo);
+  git(repo, 'update-index', flag, 'db');
+  rmSync(join(repo, 'db'));
+  expect(await kvorum(IMPORT, repo)).toMatchObject(failure('"db"'));
+  expect(await stored()).toEqual({ a: '', db: '' });
+});
+
 test('a mounted ConfigMap is imported without flags', async () => {
   const { kvorum, stored } = await setUp();
   const tree = directoryOf({ '..2027_01_10/app.yaml': 'a: 1', '..2027_01_10/nginx/site': '' });
