@@ -38,8 +38,9 @@ export interface SubscribeOptions extends WriteOptions {
   /**
    * Whether each order that was in the event's state when the subscription began gets a job too, such as each `paid` order
    * for `order-paid`. The cluster sends these jobs in the background, also across failovers, and `subscriptions` shows their
-   * `backfill`. That happens once for a subscription, however often you subscribe again. If the subscription began before
-   * protocol 24, which this option needs, an order that already had a job may get a second one.
+   * `backfill`. It waits while the queue has 10,000 unfinished jobs, or has used up a budget of its own. A subscription has one
+   * backfill, however often you subscribe again. If the subscription began before protocol 24, which this option needs, an
+   * order that already had a job may get a second one.
    */
   readonly existing?: boolean;
 }

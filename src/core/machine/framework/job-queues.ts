@@ -15,6 +15,8 @@ export interface NewJob {
 export interface JobQueues {
   /** Adds a job as part of the current command, whatever the budgets. Returns the queue's events, which name their machine. */
   enqueue(job: NewJob, at: At): readonly MachineEvent[];
+  /** Whether a queue has fewer unfinished jobs than this, and is within a budget of its own. All replicas agree on that. */
+  hasRoom(queue: string, jobsMax: number, at: At): boolean;
   /**
    * Whether a client's job for this queue would be refused for lack of budget.
    *

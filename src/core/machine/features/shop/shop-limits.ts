@@ -73,6 +73,10 @@ export const SUBSCRIPTIONS_MAX = 32;
 export const SUBSCRIBED_QUEUE_BYTES_MAX = 200;
 /** Upper bound on the number of attempts for the jobs of a subscription. */
 export const SUBSCRIBED_ATTEMPTS_MAX = 1_000_000;
+/** Number of unfinished jobs in a subscribed queue at which the jobs for existing orders wait. Dead letters do not count. */
+export const BACKFILL_JOBS_MAX = 10_000;
+/** Interval at which the shop checks whether such a queue has room again. */
+export const BACKFILL_RETRY_MS = 1_000;
 
 /** Maximum number of orders in one archive file. One log entry deletes them all. */
 export const ARCHIVE_ORDERS_MAX = 1_000;

@@ -21,7 +21,7 @@ import { ORDERS_BY_STATE } from './index-backfill.ts';
 import { ordersIn, readOrder } from './order-records.ts';
 import { createRefusal } from './refusal.ts';
 import { SHOP } from './shop-fields.ts';
-import { SUBSCRIPTIONS_MAX } from './shop-limits.ts';
+import { BACKFILL_JOBS_MAX, BACKFILL_RETRY_MS, SUBSCRIPTIONS_MAX } from './shop-limits.ts';
 import type {
   Order,
   OrderJob,
@@ -128,11 +128,20 @@ export function continueSubscriptionBackfill(
   at: At,
 ): readonly MachineEvent[] {
   const subscriptions = readStored(records);
-  const running = subscriptions.find(({ backfill }) => backfill === 'running');
-  if (running === undefined) return NONE;
-  const isIndexed = records.get(ORDERS_BY_STATE) === undefined;
-  addDeadline(records, at.timeMs + Number(!isIndexed), SUBSCRIPTION_BACKFILL);
-  if (!isIndexed) return NONE;
+  const unfinished = subscriptions.filter(({ backfill }) => backfill === 'running');
+  if (unfinished.length === 0) return NONE;
+  // Unlike an event's job, these can wait. All at once, they could use up the budget that the queues share.
+  const running = unfinished.find(({ queue }) => queues.hasRoom(queue, BACKFILL_JOBS_MAX, at));
+  if (running === undefined || records.get(ORDERS_BY_STATE) !== undefined) {
+    // The time is rounded, so that all repeated subscriptions share one deadline.
+    addDeadline(
+      records,
+      at.timeMs - (at.timeMs % BACKFILL_RETRY_MS) + BACKFILL_RETRY_MS,
+      SUBSCRIPTION_BACKFILL,
+    );
+    return NONE;
+  }
+  addDeadline(records, at.timeMs, SUBSCRIPTION_BACKFILL);
   const { cursor = START, ...rest } = running;
   const orders = takeBatch(ordersIn(records, STATES[running.event], cursor)).filter((order) =>
     awaitsBackfill(order, running),

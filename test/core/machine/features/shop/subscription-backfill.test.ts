@@ -1,11 +1,19 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { defineJob } from '../../../../../src/client/jobs/define-job.ts';
 import { QUEUES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
-import { RESERVE_MS_MIN } from '../../../../../src/core/machine/features/shop/shop-limits.ts';
+import {
+  BACKFILL_JOBS_MAX,
+  BACKFILL_RETRY_MS,
+  RESERVE_MS_MIN,
+} from '../../../../../src/core/machine/features/shop/shop-limits.ts';
 import type { OrderJob } from '../../../../../src/core/machine/features/shop/shop-types.ts';
+import { field } from '../../../../../src/core/machine/framework/field.ts';
 import { lengthPrefixed } from '../../../../../src/core/machine/framework/length-prefixed.ts';
 import { SINCE } from '../../../../../src/core/machine/framework/since.ts';
 import { prefixEnd } from '../../../../../src/core/records/records.ts';
+import { memoryStore } from '../../../../../src/testing/memory/memory-store.ts';
+import { openShop } from '../../../../client/shop-fixture.ts';
 import { ShopStore } from './shop-store.ts';
 
 /** More than one log entry sends. */
@@ -52,4 +60,30 @@ test('each order gets one job from the backfill or from its event, whatever chan
     expect(sent.sort((one, other) => one - other)).toEqual(ids);
   });
   await fc.assert(property, { numRuns: 5, examples: [[[{ kind: 'pay-order', at: ORDERS - 1 }], 0]] });
+});
+
+test('a backfill waits while its queue has a backlog or is over budget, and holds up no other one', async () => {
+  await using store = memoryStore({ time: 'virtual' });
+  const { place } = await openShop(store);
+  await place();
+  const [busy, free, small] = [store.queue('busy'), store.queue('free'), store.queue('small')];
+  const hundred = Array.from({ length: 100 }, () => busy.op.send('job'));
+  for (let sent = 0; sent < BACKFILL_JOBS_MAX; sent += hundred.length) await store.txn().do(hundred).commit();
+  await small.configure({ bytesMax: 1 });
+  await small.send('job');
+  for (const { name } of [busy, small, free])
+    await store.shop.subscribe('order-created', defineJob(name, { fields: { orderId: field.integer() } }), {
+      existing: true,
+    });
+  const statesLater = async () => {
+    store.advance(BACKFILL_RETRY_MS);
+    await store.settled();
+    return (await store.shop.subscriptions()).map(({ backfill }) => backfill);
+  };
+  expect(await statesLater()).toEqual(['running', 'done', 'running']);
+  await busy.acknowledge((await busy.receive())[0]!);
+  expect(await statesLater()).toEqual(['done', 'done', 'running']);
+  await small.acknowledge((await small.receive())[0]!);
+  expect(await statesLater()).toEqual(['done', 'done', 'done']);
+  expect(await Array.fromAsync(small.list())).toHaveLength(1);
 });
