@@ -67,7 +67,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/src'), join(checkout, 'dist/src'), { recursive: true, filter: isDeclaration });
   provideDependencies(checkout);
-  const version = await versionIn(ROOT);
+  const library = libraryIn(ROOT);
 
   const report = join(temporaryDirectory(), 'report.json');
   await runIn(
@@ -80,7 +80,7 @@ test("the last release's tests pass with this build, apart from the listed chang
     },
   ).catch(() => 'the report lists the failures');
   // Packing must not have built that release's own package again.
-  expect(await versionIn(checkout)).toBe(version);
+  expect(libraryIn(checkout) === library).toBe(true);
 
   const { testResults, numPassedTests }: JsonTestResults = JSON.parse(readFileSync(report, 'utf8'));
   console.info(`${numPassedTests} tests of the last release have passed`);
@@ -120,6 +120,7 @@ function isDeclaration(path: string): boolean {
   return path.endsWith('.d.ts') || statSync(path).isDirectory();
 }
 
-function versionIn(directory: string): Promise<string> {
-  return runIn(directory, process.execPath, ['dist/package/kvorum.js', '--version']);
+/** The version would not tell, since that release's setup rewrites it without building. */
+function libraryIn(directory: string): string {
+  return readFileSync(join(directory, 'dist/package/index.js'), 'utf8');
 }
