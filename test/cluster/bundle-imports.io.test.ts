@@ -61,7 +61,6 @@ test('the CommonJS files require no package that is only an ES module, which Jes
   const required = scripts.flatMap((name) => loadedBy(read(name).replaceAll(/import\("[^"]+"\)/g, '')));
   expect([...new Set(required)].toSorted()).toEqual([
     '@node-rs/crc32',
-    'diff',
     'level',
     'minimatch',
     'undici',

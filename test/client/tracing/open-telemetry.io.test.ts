@@ -80,14 +80,16 @@ test('a call has the attributes of the database conventions and its error code, 
   await expect(client.machine('cart').command({ kind: 'add', queue: 'secret' })).rejects.toThrow('cart');
   expect(spans.map(({ name, attributes }) => [name, attributes['error.type']])).toEqual([
     ['write orders', undefined],
+    ['describe orders', undefined],
+    ['publish orders', undefined],
     ['write orders', 'DUPLICATE'],
     ['get kv', undefined],
     ['put kv', 'ABORTED'],
     ['transact', 'RangeError'],
     ['add cart', 'UNKNOWN_MACHINE'],
   ]);
-  expect(spans[1]).toMatchObject({ kind: SpanKind.CLIENT, status: { code: SpanStatusCode.ERROR } });
-  expect(spans[1]?.attributes).toEqual({
+  expect(spans[3]).toMatchObject({ kind: SpanKind.CLIENT, status: { code: SpanStatusCode.ERROR } });
+  expect(spans[3]?.attributes).toEqual({
     'db.system.name': 'kvorum',
     'db.namespace': 'collection',
     'db.operation.name': 'write',
