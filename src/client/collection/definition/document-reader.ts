@@ -7,9 +7,9 @@ import { fromTaggedValue } from '../../../lib/codec/typed-json.ts';
 import { withBuffers } from '../../stored-values.ts';
 import { withKey } from '../collection-errors.ts';
 import { copyOf, type DocumentPath, ownValue, type PlainObject } from '../plain-objects.ts';
-import { applyDefaults, findLackingDefault } from '../shape/apply-defaults.ts';
+import { compileSearch, type DefaultSearch } from '../shape/apply-defaults.ts';
 import { readShape } from '../shape/read-shape.ts';
-import { hasPart, hasTransformedPart, hasUnknownPart, partShape } from '../shape/shape-variants.ts';
+import { hasTransformedPart, hasUnknownPart, partShape } from '../shape/shape-variants.ts';
 import { readDeclaredDefaults } from './declared-defaults.ts';
 import { areLists, findDifferences, isSame, itemsIn, type LoneField, pathKey } from './differences.ts';
 import { waitForClockTick } from './document-parser.ts';
@@ -18,15 +18,17 @@ import { generatedDefaultError } from './incomplete-error.ts';
 /** What the definition has decided once, so that all its reads agree. */
 interface Decisions {
   readonly defaults: Shape;
-  /** The parts of `defaults` that lead to a constant which is added before the schema runs, and to a generated default, which each read searches. */
-  readonly constants: Shape;
-  readonly generated: Shape;
+  /** The searches for the constants that are added before the schema runs, and for the generated defaults. */
+  readonly constants: DefaultSearch | undefined;
+  readonly generated: DefaultSearch | undefined;
   /** The schema's output, if a function of the schema may add or change fields in it; otherwise empty. */
   readonly computing: Shape;
 }
 
 /** Maximum number of computed paths for which a reader waits for the clock. The keys of a record can make any number. */
 const PATHS_MAX = 1_000;
+const FIND = { adds: false } as const;
+const ADD = { adds: true } as const;
 
 /**
  * Adds a copy of each constant default that a document lacks, and then the fields that the schema computes. It never returns
@@ -62,11 +64,11 @@ export class DocumentReader {
   read(json: unknown, { refusesGenerated }: { readonly refusesGenerated: boolean }): PlainObject {
     const schema = this.#schema;
     const { constants, generated, computing } = this.#decisions;
-    const lacksConstant = findLackingDefault(json, constants, 'default') !== undefined;
-    const lacking = refusesGenerated ? findLackingDefault(json, generated, 'isGenerated') : undefined;
+    const lacking = refusesGenerated ? generated?.(json, FIND) : undefined;
     // A transformation may replace a default, which only a comparison with the stored document shows.
-    const stored = lacksConstant && computing.length > 0 ? fromTaggedValue(copyOf(json)) : undefined;
-    if (lacksConstant) applyDefaults(json, [constants], 'only');
+    const mayReplace = computing.length > 0 && constants?.(json, FIND) !== undefined;
+    const stored = mayReplace ? fromTaggedValue(copyOf(json)) : undefined;
+    constants?.(json, ADD);
     const converted = fromTaggedValue(json) as PlainObject;
     // If the schema rejects the document, it may expect a `Buffer` where the conversion has made a `Uint8Array`.
     const first = attempt(schema, converted);
@@ -76,11 +78,12 @@ export class DocumentReader {
     // A document that does not fit the schema gets no generated default, and no migration could store one.
     if (result?.issues !== undefined) return document;
     if (lacking !== undefined) this.#refuse(document, lacking);
-    const added = findDifferences(stored ?? document, result?.value).added.flatMap((field) => {
+    const differences = findDifferences(stored ?? document, result?.value);
+    if (differences.added.length === 0) return document;
+    const added = differences.added.flatMap((field) => {
       const parent = stored === undefined ? field.parent : partAt(document, field.path.slice(0, -1));
       return isSame(ownValue(parent, field.path.at(-1) ?? ''), field.value) ? [] : { ...field, parent };
     });
-    if (added.length === 0) return document;
     for (const { parent, path, value } of refusesGenerated ? this.#repeatable(document, added) : added)
       Reflect.set(parent, path.at(-1) ?? '', value);
     return document;
@@ -122,24 +125,12 @@ export class DocumentReader {
       const output = readShape(this.#schema, 'output');
       return {
         defaults,
-        constants: leadingTo(early, 'default'),
-        generated: leadingTo(defaults, 'isGenerated'),
+        constants: compileSearch(early, 'default'),
+        generated: compileSearch(defaults, 'isGenerated'),
         computing: hasUnknownPart(output) || hasTransformedPart(output) ? output : [],
       };
     }));
   }
-}
-
-/** Omits the fields and items without such a default. An object of a union keeps its fields, which tell it from the others. */
-function leadingTo(shape: Shape, sort: 'default' | 'isGenerated'): Shape {
-  if (!hasPart(shape, (variant) => variant[sort] !== undefined)) return [];
-  if (shape.filter(({ kind }) => kind === 'object').length > 1) return shape;
-  return shape.map(({ fields = {}, items = [], ...variant }) => {
-    const kept = Object.entries(fields).map(([name, field]) => [name, leadingTo(field, sort)] as const);
-    const rest = leadingTo(items, sort);
-    const needed = kept.filter(([, field]) => field.length + rest.length > 0);
-    return { ...variant, fields: Object.fromEntries(needed), items: rest };
-  });
 }
 
 /** Whether a path leads through a part that the schema transforms, or that its shape does not describe. */

@@ -13,8 +13,8 @@ import {
   objectsFor,
 } from './shape-variants.ts';
 
-/** Which variants of a union to use for an object, if several can accept it. */
-type Choice = 'first' | 'only';
+/** Returns the path of a field that typed JSON lacks. With `adds`, it adds the constant of each such field instead. */
+export type DefaultSearch = (json: unknown, options: { readonly adds: boolean }) => DocumentPath | undefined;
 
 /**
  * Adds the defaults of missing fields to typed JSON, in place. The first definition in which a field may be absent decides
@@ -22,69 +22,99 @@ type Choice = 'first' | 'only';
  *
  * @param defaults - the `defaults` of each published shape
  */
-export function applyDefaults(json: unknown, defaults: readonly Shape[], choice: Choice = 'first'): void {
+export function applyDefaults(json: unknown, defaults: readonly Shape[]): void {
   if (typeof json !== 'object' || json === null || defaults.every(({ length }) => length === 0)) return;
   const items = itemsOf(json);
   if (items.length > 0) {
     const ofItems = defaults.map(itemShape);
-    for (const item of items) applyDefaults(item, ofItems, choice);
+    for (const item of items) applyDefaults(item, ofItems);
   }
   const fields = fieldsOf(json);
   if (fields !== json) return;
-  const objects = defaults.map((shape) => chosenObject(shape, fields, choice));
+  const objects = defaults.map((shape) => objectsFor(shape, fields).slice(0, 1));
   for (const [name, value] of Object.entries(fields))
     if (typeof value === 'object')
       applyDefaults(
         value,
         objects.map((shape) => fieldShape(shape, name)),
-        choice,
       );
   for (const name of declaredNames(objects.flat())) {
     const text = Object.hasOwn(fields, name) ? undefined : defaultOf(objects, name);
-    if (text === undefined) continue;
-    // An assignment to a field named `__proto__` would set the prototype.
-    Object.defineProperty(fields, name, {
-      value: JSON.parse(text),
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    });
+    if (text !== undefined) addField(fields, name, text);
   }
 }
 
-/** Returns the path of a field that typed JSON lacks, and whose default is a constant, or is generated. */
-export function findLackingDefault(
-  json: unknown,
-  defaults: Shape,
-  sort: keyof Pick<ShapeVariant, 'default' | 'isGenerated'>,
+/**
+ * Returns the search for the constant defaults of one definition, or for its generated ones; undefined if it has none. Each
+ * read runs it, so it visits only the parts that lead to one. It skips an object that several variants of a union can accept.
+ */
+export function compileSearch(shape: Shape, sort: 'default' | 'isGenerated'): DefaultSearch | undefined {
+  const objects = shape.filter(({ kind }) => kind === 'object');
+  const ofObjects = new Map(isAny(shape) ? [] : objects.map((each) => [each, compileObject(each, sort)]));
+  const items = shape.flatMap(({ kind, items: own = [] }) => (kind === 'object' ? [] : own));
+  const ofItems = items.length === 0 ? undefined : compileSearch(items, sort);
+  if (ofItems === undefined && !ofObjects.values().some(Boolean)) return undefined;
+  return (json, options) => {
+    if (typeof json !== 'object' || json === null) return undefined;
+    const fields = fieldsOf(json);
+    if (fields !== json) return ofItems && searchEach(itemsOf(json).entries(), ofItems, options);
+    const [object, other] = objects.length > 1 ? objectsFor(objects, fields) : objects;
+    return object && other === undefined ? ofObjects.get(object)?.(json, options) : undefined;
+  };
+}
+
+function compileObject(
+  { fields = {}, items = [] }: ShapeVariant,
+  sort: 'default' | 'isGenerated',
+): DefaultSearch | undefined {
+  const parts = Object.entries(fields).flatMap(([name, field]) => {
+    const value = field.find((variant) => variant[sort] !== undefined)?.[sort];
+    const inner = compileSearch(field, sort);
+    return (value ?? inner) === undefined ? [] : { name, value, inner };
+  });
+  const ofOthers = compileSearch(items, sort);
+  if (parts.length === 0 && ofOthers === undefined) return undefined;
+  return (json, options) => {
+    const object = json as Readonly<Record<string, unknown>>;
+    for (const { name, value, inner } of parts) {
+      if (Object.hasOwn(object, name)) {
+        const path = inner?.(object[name], options);
+        if (path !== undefined) return [name, ...path];
+      } else if (options.adds && typeof value === 'string') addField(object, name, value);
+      else if (value !== undefined) return [name];
+    }
+    if (ofOthers === undefined) return undefined;
+    return searchEach(
+      Object.entries(object).filter(([name]) => !Object.hasOwn(fields, name)),
+      ofOthers,
+      options,
+    );
+  };
+}
+
+function searchEach(
+  parts: Iterable<readonly [string | number, unknown]>,
+  search: DefaultSearch,
+  options: Parameters<DefaultSearch>[1],
 ): DocumentPath | undefined {
-  if (typeof json !== 'object' || json === null || defaults.length === 0) return undefined;
-  const fields = fieldsOf(json);
-  const isObject = fields === json;
-  const object = isObject ? chosenObject(defaults, fields, 'only')[0] : undefined;
-  const { fields: declared = {}, items = isObject ? [] : itemShape(defaults) } = object ?? {};
-  for (const [name, field] of Object.entries(declared)) {
-    const isStored = isObject && Object.hasOwn(fields, name);
-    if (!isStored && field.some((variant) => variant[sort] !== undefined)) return [name];
-    const path = isStored ? findLackingDefault(fields[name], field, sort) : undefined;
-    if (path !== undefined) return [name, ...path];
-  }
-  if (items.length === 0) return undefined;
-  for (const [name, part] of isObject ? Object.entries(fields) : itemsOf(json).entries()) {
-    const path = Object.hasOwn(declared, name) ? undefined : findLackingDefault(part, items, sort);
+  for (const [name, part] of parts) {
+    const path = search(part, options);
     if (path !== undefined) return [name, ...path];
   }
   return undefined;
 }
 
+function addField(fields: object, name: string, text: string): void {
+  const value: unknown = JSON.parse(text);
+  // An assignment to a field named `__proto__` would set the prototype.
+  if (name === '__proto__')
+    Object.defineProperty(fields, name, { value, writable: true, enumerable: true, configurable: true });
+  else Reflect.set(fields, name, value);
+}
+
 /** Whether any field of a shape has a constant default. */
 export function hasDefaults(shape: Shape): boolean {
   return hasPart(shape, (variant) => variant.default !== undefined);
-}
-
-function chosenObject(shape: Shape, fields: Readonly<Record<string, unknown>>, choice: Choice): Shape {
-  const objects = objectsFor(shape, fields);
-  return objects.length > 1 || isAny(shape) ? objects.slice(0, Number(choice === 'first')) : objects;
 }
 
 function defaultOf(objects: readonly Shape[], name: string): string | undefined {
