@@ -119,3 +119,10 @@ test('a range fails also if it is the call that builds the index', async () => {
     'without dueAt',
   );
 });
+
+test('without a shape, a tool may leave a field of an index on a list open', async () => {
+  const store = open();
+  const indexes = { byTag: { on: [{ each: 'tags' }, 'views'] } };
+  await store.collection(defineThings(z.any(), { indexes })).insert({ id: 1, tags: [1, 2], views: 3 });
+  expect(await (await store.collections.open('things')).count('byTag', { equal: [2] })).toBe(1);
+});

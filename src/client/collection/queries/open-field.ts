@@ -42,11 +42,13 @@ export function findOpenField(
   // Fewer entries than documents prove nothing if the index also omits documents for another reason.
   const isCountable =
     each === undefined && where.length === 0 && on.every((path) => mayBeMissing(path) !== true);
-  const path =
-    open.find((field) => mayBeMissing(field) === true) ??
-    open.find((field) => mayBeMissing(field) === 'possibly') ??
-    (isCountable ? open[0] : undefined);
-  return path === undefined ? undefined : { path, isCountable };
+  const find = (absence: Absence): string | undefined =>
+    open.find((field) => mayBeMissing(field) === absence);
+  const path = find(true) ?? find('possibly') ?? (isCountable ? open[0] : undefined);
+  if (path !== undefined) return { path, isCountable };
+  // Without a shape, a tool has only the numbers, whatever the index.
+  const unpublished = find('unpublished');
+  return unpublished === undefined ? undefined : { path: unpublished, isCountable: true };
 }
 
 /** Like `findOpenField`, for a tool that has the collection's status, and words the refusal itself. */

@@ -125,7 +125,7 @@ export class PublishedShapes {
 
   /** Says whether a document may lack a field, by the newest shape. */
   mayBeMissing(path: string): Absence {
-    return mayBeMissing(this.#newest, this.#newest[0]?.defaults ?? [], path);
+    return mayBeMissing(this.#newest, this.#newest[0]?.defaults ?? [], path, 'unpublished');
   }
 
   /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */
