@@ -31,7 +31,41 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [];
+const CHANGES: readonly Change[] = [
+  {
+    test: 'get and delete take several keys, and name those that are missing',
+    failure: 'expected { entries:',
+    entry: '`get` and `collection get` with several keys',
+  },
+  {
+    test: 'without a terminal, kvorum init names the flag that is missing',
+    failure: 'expected { status: 2,',
+  },
+  ...[
+    [
+      'the upgrade check names the command that gives a stored alerts role what it lacks',
+      'expected +0 to be 1',
+    ],
+    [
+      'the upgrade check names the jobs with steps on any page, but no run of a workflow',
+      "{ state: 'ready' }",
+    ],
+    [
+      'the upgrade check counts the jobs with steps, and their queues, that it does not name',
+      'but got undefined',
+    ],
+    [
+      'a dead letter with steps fails the upgrade check until the switch, and is then a note',
+      "{ state: 'wait',",
+    ],
+    ['the upgrade check says that it could not check the jobs without the permission', "{ state: 'unknown',"],
+  ].map(([test = '', failure = '']) => ({ test, failure, entry: '`upgrade check` no longer has the rows' })),
+  {
+    test: 'the upgrade check fails on a route that hides a guard, and names the policies with scopes for sessions',
+    failure: "{ state: 'note',",
+    entry: 'A gateway policy with `scopes` needs an issuer',
+  },
+];
 
 /**
  * Removes races from that release's tests, and updates reworded messages or takes the changelog's steps where a failure would hide a test's other
