@@ -3,7 +3,15 @@ import type {
   Shape,
   ShapeVariant,
 } from '../../../core/machine/features/collection/collection-types.ts';
-import { ANY, declaredNames, fieldShape, hasTransformedPart, isNumeric, UNKNOWN } from './shape-variants.ts';
+import {
+  ANY,
+  declaredNames,
+  fieldShape,
+  hasTransformedPart,
+  isNumeric,
+  TRANSFORMED,
+  UNKNOWN,
+} from './shape-variants.ts';
 
 /** Maximum number of alternatives of an intersection, which multiplies those of its members. */
 const VARIANTS_MAX = 1_000;
@@ -13,9 +21,7 @@ export function intersectShapes(one: Shape, other: Shape): Shape {
   if (one === ANY) return other;
   if (one.length * other.length <= VARIANTS_MAX)
     return one.flatMap((left) => other.flatMap((right) => intersectVariants(left, right)));
-  return hasTransformedPart([...one, ...other])
-    ? [{ ...UNKNOWN[0], kind: 'any', isTransformed: true }]
-    : UNKNOWN;
+  return hasTransformedPart([...one, ...other]) ? TRANSFORMED : UNKNOWN;
 }
 
 function intersectVariants(one: ShapeVariant, other: ShapeVariant): ShapeVariant | [] {

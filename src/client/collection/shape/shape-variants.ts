@@ -20,6 +20,8 @@ import { isRecord } from '../../../lib/base/is-object.ts';
 
 export const ANY: Shape = [{ kind: 'any' }];
 export const UNKNOWN: Shape = [{ kind: 'any', isUnknown: true }];
+/** The result of a function of the schema. */
+export const TRANSFORMED: Shape = [{ kind: 'any', isUnknown: true, isTransformed: true }];
 
 /** Maximum number of alternatives that a message lists. */
 const ALTERNATIVES_SHOWN_MAX = 12;

@@ -2,6 +2,7 @@ import type { NumberBounds } from '../../../../core/machine/features/collection/
 import {
   ANY_NODE,
   boundNode,
+  INTEGER,
   type Link,
   linkFields,
   namedNode,
@@ -112,7 +113,7 @@ function readAction({ kind, type, requirement }: ValibotItem): SchemaNode | [] {
   if (kind === 'metadata' || type === 'finite' || KEEPS_VALUE.test(type)) return [];
   if (kind === 'transformation' && type !== 'guard')
     return KEEPS_KIND.test(type) ? NORMALIZATION : { kind: 'transformation' };
-  if (type.endsWith('integer')) return { kind: 'bounds', bounds: {}, isInteger: true };
+  if (type.endsWith('integer')) return INTEGER;
   const bound = BOUNDS[type];
   return bound === undefined ? RULE : boundNode(bound, requirement);
 }

@@ -3,6 +3,7 @@
 import {
   ANY_NODE,
   boundNode,
+  INTEGER,
   type Link,
   linkFields,
   namedNode,
@@ -51,7 +52,6 @@ interface Zod3Definition extends Pick<Definition, 'options' | 'items' | 'getter'
   readonly [inner: string]: unknown;
 }
 
-const INTEGER: SchemaNode = { kind: 'bounds', bounds: {}, isInteger: true };
 const NUMBER_FORMATS: Readonly<Record<string, SchemaNode | []>> = {
   safeint: INTEGER,
   int32: { ...INTEGER, bounds: { gte: -(2 ** 31), lte: 2 ** 31 - 1 } },

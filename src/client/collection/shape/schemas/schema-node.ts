@@ -67,6 +67,11 @@ export type Link = (schema: unknown) => SchemaLink;
 
 export const ANY_NODE: SchemaNode = { kind: 'value', shape: ANY };
 export const UNKNOWN_NODE: SchemaNode = { kind: 'value', shape: UNKNOWN };
+export const INTEGER: SchemaNode & { readonly kind: 'bounds' } = {
+  kind: 'bounds',
+  bounds: {},
+  isInteger: true,
+};
 export const RULE: SchemaNode = { kind: 'rule' };
 export const NORMALIZATION: SchemaNode = { kind: 'transformation', output: 'same-kind' };
 
